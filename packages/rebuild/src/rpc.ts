@@ -193,6 +193,17 @@ export const REBUILD_READ = defineRpc({
   reply: { parts: f.array(f.struct(readPart)) },
 });
 
+/** As `REBUILD_READ`, but the parts include the writes of transactions in doubt, in rows that earlier releases do not know. */
+export const REBUILD_READ_DOUBTS = defineRpc({
+  name: 'REBUILD_READ_DOUBTS',
+  module: MODULE,
+  version: VERSION,
+  index: 48,
+  callers: 'servers',
+  request: { ...run, container: f.uuid, parts: f.array(f.struct(wantedPart)) },
+  reply: { parts: f.array(f.struct(readPart)) },
+});
+
 /**
  * Digests of an object's dkeys, of epochs up to `hi`, in the order of the index: a target that has an earlier state finds out by them what has
  * changed. `from`: `next` of the answer before. `object` is missing when there is nothing of it. DER_STALE as of `REBUILD_READ`.

@@ -18,6 +18,7 @@ export { DTX_REFRESH_MAX, DTX_WIDE, DtxHandle, NO_MEMBERSHIP, type DtxMembership
 export type { GcSlice } from './garbage.js';
 export { vosShardCopy, type VosCopied, type VosShardCopy } from './migrate/copy.js';
 export { vosShardDigests, type VosDkeyDigest, type VosShardDigests, type VosShardDigestsRequest } from './migrate/digests.js';
+export { VosDoubts } from './migrate/doubts.js';
 export { vosShardExport, vosShardMaxWrite, vosShardSince, type VosExported, type VosShardExport } from './migrate/export.js';
 export { vosHistoryPart, vosHistoryRows, type VosHistoryRow, type VosMark, type VosVersion } from './migrate/history.js';
 export { vosShardImport, type VosImported } from './migrate/import.js';

@@ -132,6 +132,11 @@ export class Dtx {
     this.resync.mapChanged(pool);
   }
 
+  /** See `DtxResync.isInDoubt`. */
+  isInDoubt(place: DtxPlace, tried: DtxTry): boolean {
+    return this.resync.isInDoubt(place, tried);
+  }
+
   /** See `DtxResync.survey` and `DtxCalls.takeSuspects`. */
   survey(pool: Uuid): DtxSurvey & { readonly suspects: number[] } {
     return { ...this.resync.survey(pool), suspects: this.calls.takeSuspects(pool) };

@@ -36,6 +36,10 @@ export interface OpenDtx extends DtxTry {
   readonly participants: readonly DtxParticipant[];
   /** See `DtxTransaction.isWide`. */
   readonly isWide?: boolean;
+  /** Of the pool map under which it was prepared. */
+  readonly version?: number;
+  /** A rebuild has brought it here. This target has no vote, and only learns the outcome. */
+  readonly isCopy?: boolean;
   /** From before a restart of this engine. */
   readonly isReindexed: boolean;
   /** It counts, and somebody may not have heard of it. */
@@ -59,6 +63,11 @@ export interface DtxPeers {
   check(to: DtxParticipant, place: DtxPlace, tries: readonly DtxTry[]): Promise<readonly DtxStanding[]>;
 }
 
+/** A target in service. `since`: the map version at which it last entered the pool; it has not been emptied after that. */
+export interface DtxMember extends DtxParticipant {
+  readonly since: number;
+}
+
 /** What the protocol needs of the target that it runs on. */
 export interface DtxHost {
   readonly clock: Clock;
@@ -70,6 +79,8 @@ export interface DtxHost {
   isHere(participant: DtxParticipant): boolean;
   /** Those that the pool counts on, in their order. */
   inService(place: DtxPlace, participants: readonly DtxParticipant[]): Promise<readonly DtxParticipant[]>;
+  /** All targets that the pool counts on. A host whose shards are never rebuilt needs none. */
+  members?(place: DtxPlace): Promise<readonly DtxMember[]>;
   /** Whether more targets have failed than the container's redundancy covers. Rejects when that cannot be told now. */
   isUnclean(place: DtxPlace): Promise<boolean>;
   /** Works with a container, which stays open meanwhile. DER_NONEXIST when it is not, or no longer, on this target. */

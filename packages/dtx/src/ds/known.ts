@@ -8,13 +8,15 @@ export interface DtxKnown {
   readonly standing: DtxStanding;
   /** Of the try that is here; 0 without one. */
   readonly epoch: Epoch;
+  /** See `OpenDtx.isCopy`. */
+  readonly isCopy?: boolean;
 }
 
 export function dtxKnown(shard: DtxShard, id: DtxId): DtxKnown {
   try {
-    const { state, epoch } = shard.dtxCheck(id);
+    const { state, epoch, isCopy } = shard.dtxCheck(id);
     if (state === 'inited') return { standing: DtxStanding.UNDECIDED, epoch };
-    return { standing: state === 'prepared' ? DtxStanding.PREPARED : DtxStanding.COMMITTED, epoch };
+    return { standing: state === 'prepared' ? DtxStanding.PREPARED : DtxStanding.COMMITTED, epoch, ...(isCopy && { isCopy }) };
   } catch (error) {
     // An ORPHAN mark says only that the transaction has been prepared for a long time.
     const [orphan] = isDaosError(error, 'TX_UNCERTAIN') ? shard.dtxOpen([id]) : [];
@@ -27,7 +29,9 @@ export function dtxKnown(shard: DtxShard, id: DtxId): DtxKnown {
 
 /** What a target answers when it is asked for a try; epoch 0 stands for any. `isUnderWay`: something goes on with the transaction here. */
 export function dtxStanding(shard: DtxShard, { id, epoch: tried }: DtxTry, isUnderWay: boolean): DtxStanding {
-  const { standing, epoch } = dtxKnown(shard, id);
+  const { standing, epoch, isCopy } = dtxKnown(shard, id);
   if (epoch !== 0n && tried !== 0n && epoch !== tried) return DtxStanding.UNKNOWN;
+  // A copy of what others have prepared is no vote: this target's own part is missing.
+  if (isCopy && tried !== 0n && !isUnderWay) return DtxStanding.UNKNOWN;
   return isUnderWay && standing !== DtxStanding.COMMITTED ? DtxStanding.UNDECIDED : standing;
 }

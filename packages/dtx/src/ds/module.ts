@@ -7,13 +7,13 @@ import { DTX_ABORT, DTX_CHECK, DTX_COMMIT } from '../rpc.js';
 import { Dtx } from './dtx.js';
 import { DtxMetrics } from './metrics.js';
 import { startReports } from './report.js';
-import { IN_SERVICE, TargetHost, type InServiceArgs } from './target_host.js';
+import { IN_SERVICE, MEMBERS, TargetHost, type InServiceArgs } from './target_host.js';
 
 const { UPIN, DRAIN } = ComponentStatus;
 const DTX = tlsKey<Dtx>('dtx', TlsTag.TGT);
 
 /** The transactions of this target xstream. */
-export function dsDtx(xs: Xstream): Dtx {
+export function dsDtx(xs: TargetXstream): Dtx {
   return xs.tls(DTX);
 }
 
@@ -69,6 +69,14 @@ export const dtxModule: EngineModule = {
       const { map } = xs.tls(POOL_SYSTEM).lookup(pool);
       const serves = (rank: number, target: number): boolean => ((map?.targetOf(rank, target)?.status ?? 0) & (UPIN | DRAIN)) !== 0;
       return map ? participants.filter(({ rank, target }) => serves(rank, target)) : participants;
+    });
+    xs.operation(MEMBERS, (pool: string) => {
+      const targets =
+        xs
+          .tls(POOL_SYSTEM)
+          .lookup(pool)
+          .map?.targetsByStatus(UPIN | DRAIN) ?? [];
+      return targets.map(({ rank, index, inOutVersion }) => ({ rank, target: index, shard: 0, since: inOutVersion }));
     });
     return {};
   },

@@ -7,11 +7,12 @@ import { dsPoolChildLookup, POOL_CHILDREN, type PoolChildren } from '@daos/pool/
 import { vosDtxActive, DtxFlag, dtxIdEquals, type DtxId, type DtxStatus, type VosContainer } from '@daos/vos';
 
 import { DTX_ABORT, DTX_CHECK, DTX_COMMIT } from '../rpc.js';
-import type { DtxHost, DtxPeers, DtxPlace, DtxShard, DtxStanding, OpenDtx } from './host.js';
+import type { DtxHost, DtxMember, DtxPeers, DtxPlace, DtxShard, DtxStanding, OpenDtx } from './host.js';
 import { participantsDecode, type DtxParticipant } from './participants.js';
 
 /** Name of an operation on the system xstream, which knows the pools' maps. */
 export const IN_SERVICE = 'dtx.inService';
+export const MEMBERS = 'dtx.members';
 
 export interface InServiceArgs {
   readonly pool: string;
@@ -36,8 +37,18 @@ class VosDtxShard implements DtxShard {
     for (const dtx of vosDtxActive(this.vos)) {
       if (!dtx.isPrepared || dtx.has(DtxFlag.CORRUPTED)) continue;
       if (among && !among.some((id) => dtxIdEquals(id, dtx.id))) continue;
-      const { id, epoch, membership, isReindexed, isCommittable, isWide } = dtx;
-      open.push({ id, epoch, isWide, isReindexed, isCommitted: isCommittable, participants: participantsDecode(membership) });
+      const { id, epoch, membership, isReindexed, isCommittable, isWide, version } = dtx;
+      const isCopy = dtx.has(DtxFlag.COPY);
+      open.push({
+        id,
+        epoch,
+        version,
+        isCopy,
+        isWide,
+        isReindexed,
+        isCommitted: isCommittable,
+        participants: participantsDecode(membership),
+      });
     }
     return open;
   }
@@ -93,6 +104,10 @@ export class TargetHost implements DtxHost {
 
   inService({ pool }: DtxPlace, participants: readonly DtxParticipant[]): Promise<readonly DtxParticipant[]> {
     return this.xs.onSystem<InServiceArgs, readonly DtxParticipant[]>(IN_SERVICE, { pool, participants });
+  }
+
+  members({ pool }: DtxPlace): Promise<readonly DtxMember[]> {
+    return this.xs.onSystem<string, readonly DtxMember[]>(MEMBERS, pool);
   }
 
   async isUnclean({ pool, container }: DtxPlace): Promise<boolean> {

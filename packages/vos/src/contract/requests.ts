@@ -44,6 +44,8 @@ export interface DtxStatus {
   readonly state: 'inited' | 'prepared' | 'committable' | 'committed';
   readonly epoch: Epoch;
   readonly version: number;
+  /** See `DtxFlag.COPY`. */
+  readonly isCopy?: boolean;
 }
 
 /** An extent that is added to an array's past. */

@@ -26,6 +26,8 @@ export const DtxFlag = {
   ORPHAN: 16,
   PARTIAL_COMMITTED: 32,
   EPOCH_SORTED: 64,
+  /** Not in DAOS: a migration has brought it, and this target has never prepared it. */
+  COPY: 1 << 15,
 } as const;
 
 /** A head, or where it stands in the index: `Heads.current` finds the one that counts. */
@@ -44,6 +46,9 @@ export interface DtxRecord {
   readonly lo: bigint;
   readonly hi: bigint;
 }
+
+/** What all targets that hold one try of a transaction know of it. */
+export type DtxIdentity = Pick<ActiveDtx, 'id' | 'epoch' | 'version' | 'membership'>;
 
 /** A transaction that is neither committed nor aborted on this target. */
 export class ActiveDtx {

@@ -3,7 +3,7 @@ import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt'
 
 import type { Store } from '../store.js';
 import type { Usage } from '../usage/usage.js';
-import { ActiveDtx, DtxFlag, DtxState, type DtxRecord } from './active_dtx.js';
+import { ActiveDtx, DtxFlag, DtxState, type DtxIdentity, type DtxRecord } from './active_dtx.js';
 import type { ActiveRows } from './active_rows.js';
 import type { CommittedRows } from './committed_rows.js';
 import { dtxIdEquals, dtxIdText, type DtxId } from './dtx_id.js';
@@ -202,6 +202,28 @@ export class DtxTable implements OpenTransactions {
     return owner;
   }
 
+  /**
+   * The owner for migrated writes of a transaction in doubt; 0 if it has committed here. They join this target's own part, or else an
+   * entry with `DtxFlag.COPY`. `locked`: what it holds from now on. DER_INPROGRESS while another try is here, or that is not known yet.
+   */
+  adopt({ id, epoch, version, membership }: DtxIdentity, oid: UnitOid, locked: DtxPart | undefined): number {
+    let dtx = this.find(id);
+    const committedAt = dtx?.isCommittable ? dtx.epoch : this.committed.epochOf(id);
+    if (committedAt === epoch) return 0;
+    if (!dtx && committedAt === undefined && this.committed.isIndexed && !this.starting.has(dtxIdText(id))) {
+      dtx = new ActiveDtx(id, this.numbers.take(), epoch, oid, 0n, version, membership, false);
+      dtx.state = DtxState.PREPARED;
+      dtx.flags = DtxFlag.COPY;
+      this.add(dtx);
+      this.rows.changed(dtx);
+    }
+    if (dtx?.epoch !== epoch || !dtx.isPrepared) {
+      throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} may have another try than that of epoch ${epoch} on this target`);
+    }
+    if (locked) this.hold(dtx.owner, locked);
+    return dtx.owner;
+  }
+
   /** Something the handle's transaction has written. */
   record(owner: number, record: DtxRecord): void {
     const dtx = this.owners.get(owner);
@@ -324,7 +346,7 @@ export class DtxTable implements OpenTransactions {
       throw new DaosError(der, `transaction ${dtxIdText(id)} has epoch ${dtx.epoch}, not ${epoch}`);
     }
     const state = dtx.state === DtxState.COMMITTABLE ? 'committable' : dtx.isPrepared ? 'prepared' : 'inited';
-    return { state, epoch: dtx.epoch, version: dtx.version };
+    return { state, epoch: dtx.epoch, version: dtx.version, ...(dtx.has(DtxFlag.COPY) && { isCopy: true }) };
   }
 
   /** Its leader knows that all are prepared: readers see it, and it holds nothing any more, before it is committed. DER_NONEXIST. */

@@ -302,13 +302,13 @@ export class IncarnationLog {
     return action;
   }
 
-  /** Takes over a committed entry of another copy of the log. False when it says nothing new. */
-  merge({ epoch, updateMinor, punchMinor }: LogEntry): boolean {
+  /** Takes over an entry of another copy of the log; a new one belongs to `owner`. False when it says nothing new. */
+  merge({ epoch, updateMinor, punchMinor }: LogEntry, owner = 0): boolean {
     const at = this.find(epoch);
     if (at < 0) {
       let behind = this.epochs.length;
       while (behind > 0 && (this.epochs[behind - 1] as Epoch) > epoch) behind--;
-      this.insert(behind, epoch, ((updateMinor << 16) | punchMinor) >>> 0, 0);
+      this.insert(behind, epoch, ((updateMinor << 16) | punchMinor) >>> 0, owner);
     } else {
       const own = this.entry(at);
       if (own.updateMinor >= updateMinor && own.punchMinor >= punchMinor) return false;

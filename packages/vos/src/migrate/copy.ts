@@ -25,6 +25,8 @@ export interface VosShardCopy {
   digests?(request: VosShardDigestsRequest): Promise<VosShardDigests>;
   /** Called once for each part that `read` gave: it is written, or not wanted any more. */
   written?(part: VosExported): void;
+  /** Called when writes of a transaction in doubt have arrived: the caller has to find out its outcome. */
+  readonly onDoubt?: () => void;
   /** Default: at once. */
   readonly inTurn?: InTurn;
   /** Called for each failure: waits when it is worth trying again, else throws. */
@@ -111,7 +113,7 @@ async function copyRange(
       reading = part.next && read(part.next);
       reading?.catch(() => undefined);
       try {
-        const { records, bytes } = await patiently(copy, () => vosShardImport(container, oid, part, copy.inTurn));
+        const { records, bytes } = await patiently(copy, () => vosShardImport(container, oid, part, copy.inTurn, copy.onDoubt));
         total.records += records;
         total.bytes += bytes;
       } finally {

@@ -8,7 +8,7 @@ import { PREFIX_BYTES } from '../layout/heads.js';
 import { isLaterCollision } from '../layout/sort_key.js';
 import { Space } from '../layout/spaces.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
-import { vosShardExport } from './export.js';
+import { vosShardExport, type VosShardExport } from './export.js';
 import { partRowBytes, type VosShardPart } from './part.js';
 import { placeDecode, placeEncode } from './place.js';
 
@@ -27,7 +27,7 @@ export interface VosShardDigests {
   readonly next?: Uint8Array;
 }
 
-export interface VosShardDigestsRequest {
+export interface VosShardDigestsRequest extends Pick<VosShardExport, 'isInDoubt'> {
   readonly oid: UnitOid;
   readonly flavours: KeyFlavours;
   readonly epr: EpochRange;
@@ -43,7 +43,7 @@ const DIGEST_BYTES = 16;
 
 /** The next dkeys of an object with their digests. DER_INPROGRESS when a transaction of these epochs is not decided. */
 export async function vosShardDigests(container: VosContainer, request: VosShardDigestsRequest): Promise<VosShardDigests> {
-  const { oid, flavours, epr, from, to } = request;
+  const { oid, flavours, epr, from, to, isInDoubt } = request;
   const { heads, no } = stateOf(container);
   const object = heads.findObject(no, oid);
   if (!object) return { dkeys: [] };
@@ -52,7 +52,7 @@ export async function vosShardDigests(container: VosContainer, request: VosShard
   let anchor = from && placeEncode({ dkey: placeOf(from) });
   for (;;) {
     const range = { ...(anchor && { anchor }), ...(to && { dkeysTo: placeOf(to) }) };
-    const part = await vosShardExport(container, { oid, flavours, epr, withoutBytes: true, ...range });
+    const part = await vosShardExport(container, { oid, flavours, epr, withoutBytes: true, ...range, ...(isInDoubt && { isInDoubt }) });
     digests.add(part);
     if (!part.next) return digests.end();
     const { dkey, akey } = placeDecode(part.next);

@@ -2,7 +2,7 @@ import { DaosError, IodType, iodChecksumsVerify, recxChecksumsVerify, type Epoch
 
 import { stateOf } from '../container.js';
 import type { Container } from '../container_state.js';
-import { DtxState } from '../dtx/active_dtx.js';
+import { DtxState, type DtxIdentity } from '../dtx/active_dtx.js';
 import { dtxIdText } from '../dtx/dtx_id.js';
 import { EMPTY, getU48, ownCopy, viewOf } from '../layout/bytes.js';
 import { MINOR_MAX } from '../ilog/punch_mark.js';
@@ -35,6 +35,8 @@ export interface VosShardExport {
   readonly dkeysTo?: Uint8Array;
   /** DER_CSUM for a value that does not match its checksums, or is known to be damaged: another replica may be sound. Default: as it is. */
   readonly verifies?: boolean;
+  /** Selects prepared transactions that are not waited for: their writes are exported as undecided, and imported so. */
+  readonly isInDoubt?: (dtx: DtxIdentity) => boolean;
   /** From `next` of the part before; the same shard, please. */
   readonly anchor?: Uint8Array;
   /** A part ends when it has so many bytes; its last value may go beyond. Default 1 MiB. */
@@ -77,7 +79,7 @@ export async function vosShardExport(container: VosContainer, request: VosShardE
 class Export {
   private readonly writer = new PartWriter();
   private readonly beside: ValueRecord[] = [];
-  private readonly counts = (owner: number): boolean => this.isDecided(owner);
+  private readonly counts = (owner: number): boolean => this.isExported(owner);
   private bytesBeside = 0;
   private rows = 0;
   /** Values and keys that the next part need not begin with. */
@@ -99,8 +101,10 @@ class Export {
     heads.writeBack();
     const object = heads.findObject(no, oid);
     if (!object) return { rows: EMPTY, data: [], records: 0, bytes: 0 };
-    const { maxWrite, log } = object;
-    this.writer.object(flavours, maxWrite <= epr.hi ? maxWrite : 0n, copyLog(log, epr.lo, epr.hi, this.counts));
+    const { maxWrite } = object;
+    const log = copyLog(object.log, epr.lo, epr.hi, this.counts);
+    for (const { owner } of log.entries) this.writeDoubt(owner);
+    this.writer.object(flavours, maxWrite <= epr.hi ? maxWrite : 0n, log);
     const stop = this.dkeys(object.no, anchor && placeDecode(anchor));
     const rows = this.writer.end();
     const data = await this.readBeside();
@@ -155,6 +159,7 @@ class Export {
       this.writeDkey();
       // not from the cache, which is for those who come back
       const head = AkeyHead.decode(dkeyNo, EMPTY, 0, key, value, this.container.store.umem);
+      for (const { owner } of log.entries) this.writeDoubt(owner);
       this.writer.akey(AkeyHead.keyOf(value), head.kind, log);
       if (!hasValues) continue;
       this.passed--;
@@ -196,11 +201,12 @@ class Export {
 
   private value(record: ValueRecord): void {
     this.passed++;
-    if (!this.isDecided(record.owner)) return;
+    if (!this.isExported(record.owner)) return;
     const { epoch, minor, size, wholeSize, lo, hi, isExtent, block, checksums, data, dataBytes, isCorrupted } = record;
     const isBeside = block >= 0;
     if (!isBeside && this.request.verifies) verify(record, data);
     const state = { isCorrupted, wholeSize };
+    this.writeDoubt(record.owner);
     this.writer.value(new ValueRecord(epoch, minor, size, lo, hi, isExtent, -1, checksums, data, isBeside, state), isBeside);
     if (isBeside) {
       this.beside.push(record);
@@ -212,8 +218,14 @@ class Export {
 
   private writeDkey(): void {
     if (!this.unwritten) return;
+    for (const { owner } of this.unwritten.log.entries) this.writeDoubt(owner);
     this.writer.dkey(this.unwritten.key, this.unwritten.log);
     this.unwritten = undefined;
+  }
+
+  private writeDoubt(owner: number): void {
+    const dtx = owner === 0 ? undefined : this.container.dtx.byOwner(owner);
+    if (dtx && !dtx.isCommittable) this.writer.doubts([dtx]);
   }
 
   private isWanted({ minor }: ValueRecord): boolean {
@@ -252,12 +264,12 @@ class Export {
     return this.rows % ROWS_PER_LOOK === 0 && performance.now() - this.beginMs >= SLICE_MS;
   }
 
-  /** Whether what a transaction has written counts. DER_INPROGRESS when nobody knows yet. */
-  private isDecided(owner: number): boolean {
+  /** Whether what a transaction has written is exported. DER_INPROGRESS when its decision has to be waited for. */
+  private isExported(owner: number): boolean {
     if (owner === 0) return true;
     const dtx = owner === OWNER_ABORTED ? undefined : this.container.dtx.byOwner(owner);
     if (!dtx || dtx.state === DtxState.ABORTED) return false;
-    if (dtx.isCommittable) return true;
+    if (dtx.isCommittable || (dtx.isPrepared && this.request.isInDoubt?.(dtx))) return true;
     throw new DaosError('INPROGRESS', `transaction ${dtxIdText(dtx.id)} at epoch ${dtx.epoch} is not decided yet`);
   }
 }

@@ -38,6 +38,7 @@ export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
 /**
  * Adds a part of an object to one of this shard, beside what is there: what it has already stays as it is, so a part may come again. Resolves
  * when it is durable. The shard serves no readers until it has all parts: then its history is that of the other one.
+ * Writes of a transaction in doubt stay undecided here, and `onDoubt` is called.
  *
  * DER_INPROGRESS when an undecided transaction is in the way, DER_UPDATE_AGAIN while the object is being discarded, DER_OVERLOAD_RETRY: try
  * again. DER_NOSPACE, DER_NVME_IO.
@@ -47,13 +48,19 @@ export function vosShardImport(
   oid: UnitOid,
   part: VosShardPart,
   inTurn: InTurn = (work) => work(),
+  onDoubt?: () => void,
 ): Promise<VosImported> {
-  return importPart(container, oid, part, inTurn, false);
+  return importPart(container, oid, part, inTurn, { onDoubt });
 }
 
 /** As `vosShardImport`, but a value replaces a committed one of the same version, which may be corrupt. */
 export function vosShardOverwrite(container: VosContainer, oid: UnitOid, part: VosShardPart): Promise<VosImported> {
-  return importPart(container, oid, part, (work) => work(), true);
+  return importPart(container, oid, part, (work) => work(), { overwrites: true });
+}
+
+interface ImportMode {
+  readonly overwrites?: boolean;
+  readonly onDoubt?: (() => void) | undefined;
 }
 
 async function importPart(
@@ -61,12 +68,12 @@ async function importPart(
   oid: UnitOid,
   part: VosShardPart,
   inTurn: InTurn,
-  overwrites: boolean,
+  mode: ImportMode,
 ): Promise<VosImported> {
   const beside = part.data.values();
   const total = { records: 0, bytes: 0, changes: 0 };
   for (const slice of partSlices(part.rows)) {
-    const { records, bytes, changes } = await inTurn(async () => new Import(stateOf(container), oid, slice, beside, overwrites).run());
+    const { records, bytes, changes } = await inTurn(async () => new Import(stateOf(container), oid, slice, beside, mode).run());
     total.records += records;
     total.bytes += bytes;
     total.changes += changes;
@@ -89,6 +96,7 @@ class Import {
   private flavours: KeyFlavours = { dkey: 'hashed', akey: 'hashed' };
   private object: ObjectHead | undefined;
   private dkey: DkeyHead | undefined;
+  private dkeyName: Uint8Array = EMPTY;
   /** What the other shard says of the dkey. */
   private dkeyLog: CopiedLog = { entries: [], isCorrupted: false };
   private akey: AkeyHead | undefined;
@@ -104,7 +112,7 @@ class Import {
     private readonly slice: PartSlice,
     /** The part's remaining values that stand beside its rows. */
     private readonly beside: Iterator<Uint8Array, undefined>,
-    private readonly overwrites: boolean,
+    private readonly mode: ImportMode,
   ) {}
 
   async run(): Promise<VosImported> {
@@ -191,7 +199,8 @@ class Import {
     }
   }
 
-  private applyObject({ flavours, maxWrite, log }: ObjectRow): void {
+  private applyObject(row: ObjectRow): void {
+    const { flavours, maxWrite } = row;
     const { container, oid } = this;
     const { heads } = container;
     this.flavours = flavours;
@@ -205,20 +214,23 @@ class Import {
     this.object = object;
     this.dkey = this.akey = undefined;
     this.newest = maxWrite;
-    this.merge(object, log);
+    this.merge(object, row);
   }
 
-  private applyDkey({ key, log }: DkeyRow): void {
+  private applyDkey(row: DkeyRow): void {
+    const { key, log } = row;
     const { heads } = this.container;
     const { no } = above(this.object);
     this.dkey = heads.findDkey(no, key, this.flavours.dkey);
     if (!this.dkey) heads.modified((this.dkey = heads.newDkey(no, key, this.flavours.dkey)));
     this.dkeyLog = log;
+    this.dkeyName = key;
     this.akey = undefined;
-    this.merge(this.dkey, log);
+    this.merge(this.dkey, row);
   }
 
-  private applyAkey({ key, type, log }: AkeyRow): void {
+  private applyAkey(row: AkeyRow): void {
+    const { key, type, log } = row;
     const { heads } = this.container;
     const dkey = above(this.dkey);
     this.akey = heads.findAkey(dkey.no, key, this.flavours.akey);
@@ -228,7 +240,7 @@ class Import {
       akey.kind = type;
       heads.modified(akey);
     }
-    this.merge(akey, log);
+    this.merge(akey, row);
     this.correctDkey(dkey, log);
   }
 
@@ -253,8 +265,11 @@ class Import {
     const { record } = row;
     this.met(record.epoch);
     const present = record.isExtent ? extents.find(akey, record) : singles.recordAt(akey, record.epoch);
-    if (present && !this.isLeftOver(present.owner) && !(this.overwrites && present.owner === 0)) return;
-    const stored = this.stored(row);
+    if (present && !this.isLeftOver(present.owner) && !(this.mode.overwrites && present.owner === 0)) return;
+    const { epoch, minor, lo, hi, isExtent } = record;
+    const owner = this.ownerAt(row, epoch);
+    const stored = owner === 0 ? this.stored(row) : this.stored(row).with({ owner });
+    if (owner !== 0) this.container.dtx.record(owner, { kind: isExtent ? 'extent' : 'single', place: akey, epoch, minor, lo, hi });
     if (record.isExtent) extents.write(akey, stored);
     else singles.write(akey, stored);
     this.container.heads.modified(akey);
@@ -283,20 +298,37 @@ class Import {
     return new ValueRecord(epoch, minor, size, lo, hi, isExtent, block, sums, inIndex, false, state);
   }
 
-  private merge(head: Head, { entries, isCorrupted }: CopiedLog): void {
+  private merge(head: Head, row: ObjectRow | DkeyRow | AkeyRow): void {
+    const { entries, isCorrupted } = row.log;
     const { log } = head;
     const { version } = log;
     for (const entry of entries) {
       this.met(entry.epoch);
       const own = log.at(entry.epoch);
-      if (own && own.owner !== 0) {
+      const owner = own?.owner === 0 ? 0 : this.ownerAt(row, entry.epoch, entry.punchMinor > 0);
+      if (own && own.owner !== 0 && own.owner !== owner) {
         if (!this.isLeftOver(own.owner)) throw this.undecided(own.owner);
         log.abort(entry.epoch, own.owner);
       }
-      if (log.merge(entry)) this.changes++;
+      if (!log.merge(entry, owner)) continue;
+      this.changes++;
+      if (owner !== 0) this.container.dtx.record(owner, { kind: 'log', place: head, epoch: entry.epoch, minor: 0, lo: 0n, hi: 0n });
+      // at once: a later entry may have to wait, and a retry skips this one
+      this.container.heads.modified(head);
     }
     if (isCorrupted && log.markCorrupted()) this.changes++;
     if (log.version !== version) this.container.heads.modified(head);
+  }
+
+  /** The local owner of what a row has at an epoch; 0: it is committed. The creation of an object locks nothing. */
+  private ownerAt({ kind, doubts }: PartRow, epoch: Epoch, isPunch = false): number {
+    const dtx = doubts?.find((one) => one.epoch === epoch);
+    if (!dtx) return 0;
+    const { oid } = this;
+    const dkey = kind === 'object' ? undefined : this.dkeyName;
+    const owner = this.container.dtx.adopt(dtx, oid, dkey || isPunch ? { oid, dkey } : undefined);
+    this.mode.onDoubt?.();
+    return owner;
   }
 
   private met(epoch: Epoch): void {

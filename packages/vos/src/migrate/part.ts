@@ -1,8 +1,10 @@
-import { DaosError, type Epoch, type IodType, type KeyFlavour } from '@daos/common';
+import { DaosError, uuidFromBytes, type Epoch, type IodType, type KeyFlavour } from '@daos/common';
 import { Slab } from '@daos/gurt';
 
+import type { DtxIdentity } from '../dtx/active_dtx.js';
+import { dtxUuidBytes } from '../dtx/dtx_id.js';
 import type { IncarnationLog, LogEntry } from '../ilog/incarnation_log.js';
-import { EMPTY, viewOf } from '../layout/bytes.js';
+import { EMPTY, ownCopy, viewOf } from '../layout/bytes.js';
 import type { KeyFlavours } from '../types.js';
 import { ValueRecord } from '../value/value_record.js';
 
@@ -21,7 +23,12 @@ export interface CopiedLog {
   readonly isCorrupted: boolean;
 }
 
-export interface ObjectRow {
+export interface Doubted {
+  /** Transactions in doubt. What the row has at the epoch of one counts only if that commits. */
+  readonly doubts?: readonly DtxIdentity[];
+}
+
+export interface ObjectRow extends Doubted {
   readonly kind: 'object';
   readonly flavours: KeyFlavours;
   /** Highest epoch of a modification; 0: it is newer than what is copied. */
@@ -29,20 +36,20 @@ export interface ObjectRow {
   readonly log: CopiedLog;
 }
 
-export interface DkeyRow {
+export interface DkeyRow extends Doubted {
   readonly kind: 'dkey';
   readonly key: Uint8Array;
   readonly log: CopiedLog;
 }
 
-export interface AkeyRow {
+export interface AkeyRow extends Doubted {
   readonly kind: 'akey';
   readonly key: Uint8Array;
   readonly type: IodType;
   readonly log: CopiedLog;
 }
 
-export interface ValueRow {
+export interface ValueRow extends Doubted {
   readonly kind: 'value';
   /** With its data, unless that `isBeside`. */
   readonly record: ValueRecord;
@@ -52,20 +59,23 @@ export interface ValueRow {
 /** Heads come before what is below them. */
 export type PartRow = ObjectRow | DkeyRow | AkeyRow | ValueRow;
 
-const Tag = { OBJECT: 1, DKEY: 2, AKEY: 3, VALUE: 4 } as const;
+const Tag = { OBJECT: 1, DKEY: 2, AKEY: 3, VALUE: 4, DOUBT: 5 } as const;
 const FLAVOURS: readonly KeyFlavour[] = ['hashed', 'uint64', 'lexical'];
 const IS_FLAT = 0x80;
 const BYTES_MIN = 256;
 /** Most parts of a rebuild are one small object. */
 const SLAB = new Slab();
 const LOG_ENTRY_BYTES = 12;
+/** Without the tag and the bytes of the membership. */
+const DOUBT_BYTES = 52;
 /** Everything of a row but its log, its key and its value. */
 const ROW_BYTES_MAX = 32;
 
 /**
  * Writes the rows of a part. Stored as: object: tag u8 | flavours u8, u8 | highest write u64 | log; dkey: tag u8 | log | key u16,
  * bytes; akey: the same with the type of its values u8 behind the tag; value: tag u8 | data stands beside u8 | bytes u32 | record. A log
- * is: corrupted u8 | entries u32 | for each epoch u64, update minor u16, punch minor u16.
+ * is: corrupted u8 | entries u32 | for each epoch u64, update minor u16, punch minor u16. A row's doubts precede it, each: tag u8 |
+ * uuid (16) | hlc u64 | epoch u64 | map version u32 | membership: flags u32, targets u32, groups u32, length u32, bytes.
  */
 export class PartWriter {
   private bytes = SLAB.take(BYTES_MIN);
@@ -106,6 +116,22 @@ export class PartWriter {
     this.u8(Number(isBeside));
     this.view.setUint32(this.length, bytes);
     this.length = record.encode(this.bytes, this.view, this.length + 4);
+  }
+
+  /** Of the row that is written next. */
+  doubts(doubts: readonly DtxIdentity[]): void {
+    for (const { id, epoch, version, membership } of doubts) {
+      const { flags, targetCount, groupCount, bytes } = membership;
+      this.reserve(1 + DOUBT_BYTES + bytes.length);
+      this.u8(Tag.DOUBT);
+      const { view, length: at } = this;
+      this.bytes.set(dtxUuidBytes(id.uuid), at);
+      view.setBigUint64(at + 16, id.hlc);
+      view.setBigUint64(at + 24, epoch);
+      [version, flags, targetCount, groupCount, bytes.length].forEach((word, i) => view.setUint32(at + 32 + 4 * i, word));
+      this.bytes.set(bytes, at + DOUBT_BYTES);
+      this.length += DOUBT_BYTES + bytes.length;
+    }
   }
 
   end(): Uint8Array {
@@ -222,9 +248,29 @@ class PartReader {
       }
       case Tag.VALUE:
         return this.value();
+      case Tag.DOUBT: {
+        const doubts = [this.doubt()];
+        while (this.bytes[this.at] === Tag.DOUBT) {
+          this.at++;
+          doubts.push(this.doubt());
+        }
+        return { ...this.row(), doubts };
+      }
       default:
         throw new DaosError('PROTO', `a migrated shard part has a row of unknown kind ${tag}`);
     }
+  }
+
+  private doubt(): DtxIdentity {
+    const fixed = this.take(DOUBT_BYTES);
+    const view = viewOf(fixed);
+    const word = (i: number): number => view.getUint32(32 + 4 * i);
+    return {
+      id: { uuid: uuidFromBytes(fixed.subarray(0, 16)), hlc: view.getBigUint64(16) },
+      epoch: view.getBigUint64(24),
+      version: word(0),
+      membership: { flags: word(1), targetCount: word(2), groupCount: word(3), bytes: ownCopy(this.take(word(4))) },
+    };
   }
 
   private object(): ObjectRow {

@@ -4,13 +4,16 @@ import { assert, getLogger } from '@daos/gurt';
 import { DTX_IDS_MAX } from '../../rpc.js';
 import type { DtxCalls } from '../calls.js';
 import type { DecidedDtx, DtxCommitter } from '../committer.js';
-import { DtxStanding, isAbsent, type DtxHost, type DtxPlace, type DtxTry, type OpenDtx } from '../host.js';
+import { DtxStanding, isAbsent, type DtxHost, type DtxMember, type DtxPlace, type DtxTry, type OpenDtx } from '../host.js';
 import { dtxKnown } from '../known.js';
 import { byTarget, targetNo, type DtxParticipant } from '../participants.js';
 import { abortHere, takeBack } from '../take_back.js';
 import type { DtxUnderWay } from '../under_way.js';
 
 const log = getLogger('dtx');
+
+/** What targets know of one try, by `targetNo`. */
+type Standings = ReadonlyMap<number, DtxStanding>;
 
 /** An open transaction whose acting leader this target is. */
 interface Led extends DecidedDtx, DtxTry {
@@ -25,6 +28,7 @@ interface Led extends DecidedDtx, DtxTry {
  *
  * An excluded participant has no vote, because the rest of its redundancy group stands for it. In an unclean container there may be no
  * such rest, so a transaction over several groups waits for all its participants, or until the owner has accepted the loss.
+ * A rebuild copies such a transaction as it is, and its destinations learn the outcome (`learn`).
  */
 export class DtxDecider {
   constructor(
@@ -34,9 +38,13 @@ export class DtxDecider {
     private readonly committer: DtxCommitter,
   ) {}
 
-  /** Decides those that can be decided now. */
-  async decide(place: DtxPlace, open: readonly OpenDtx[]): Promise<void> {
-    for (let from = 0; from < open.length; from += DTX_IDS_MAX) await this.decideSome(place, open.slice(from, from + DTX_IDS_MAX));
+  /** Decides those that can be decided now. Returns those for which it has needed excluded participants. */
+  async decide(place: DtxPlace, open: readonly OpenDtx[]): Promise<OpenDtx[]> {
+    const inDoubt: OpenDtx[] = [];
+    for (let from = 0; from < open.length; from += DTX_IDS_MAX) {
+      inDoubt.push(...(await this.decideSome(place, open.slice(from, from + DTX_IDS_MAX))));
+    }
+    return inDoubt;
   }
 
   /** Which of the participants of any of them the pool counts on. */
@@ -46,17 +54,19 @@ export class DtxDecider {
     return (participant) => serving.has(targetNo(participant));
   }
 
-  private async decideSome(place: DtxPlace, open: readonly OpenDtx[]): Promise<void> {
+  private async decideSome(place: DtxPlace, open: readonly OpenDtx[]): Promise<OpenDtx[]> {
     const version = this.host.mapVersion(place);
     const serves = await this.servingOf(place, open);
     const led: Led[] = [];
     const followed: { readonly dtx: OpenDtx; readonly leader: DtxParticipant }[] = [];
     const isIncomplete = ({ isWide, isCommitted, participants }: OpenDtx): boolean =>
       isWide === true && !isCommitted && !participants.every(serves);
-    const needsAll = open.some(isIncomplete) && (await this.host.isUnclean(place).catch(() => true));
+    const isUnclean = open.some(isIncomplete) && (await this.host.isUnclean(place).catch(() => undefined));
+    const needsAll = isUnclean ?? true;
+    const copies = open.filter(({ isCopy, participants }) => isCopy && (!needsAll || participants.some(serves)));
     for (const dtx of open) {
       const { id, epoch } = dtx;
-      if (this.underWay.has(id)) continue;
+      if (dtx.isCopy || this.underWay.has(id)) continue;
       const [leader, ...others] = dtx.participants.filter(serves);
       if (!leader) continue;
       const missed = needsAll && isIncomplete(dtx) ? dtx.participants.filter((one) => !serves(one)) : [];
@@ -66,6 +76,7 @@ export class DtxDecider {
     const byLeader = byTarget(followed, ({ leader }) => [leader]);
     await Promise.all([
       this.lead(place, led),
+      this.learn(place, copies, serves, version),
       ...byLeader.map(({ to, things }) =>
         this.follow(
           place,
@@ -75,6 +86,7 @@ export class DtxDecider {
         ),
       ),
     ]);
+    return isUnclean ? open.filter(isIncomplete) : [];
   }
 
   private async lead(place: DtxPlace, found: readonly Led[]): Promise<void> {
@@ -82,16 +94,23 @@ export class DtxDecider {
     const works = found.map(({ id }) => this.underWay.begin(id));
     try {
       const led = await this.stillOpen(place, found);
-      const [standings, isDurable] = await Promise.all([this.standingsOf(place, led), this.flushes(place)]);
+      const asking = this.standingsOf(place, led, ({ others, missed }) => [...others, ...missed]);
+      const [standings, isDurable] = await Promise.all([asking, this.flushes(place)]);
+      const members = led.some(({ missed }) => missed.length > 0) ? await this.members(place) : [];
       const counting: Led[] = [];
       const ending: Promise<unknown>[] = [];
       for (const one of led) {
-        const known = standings.get(one) ?? [];
-        assert(known.length === one.others.length + one.missed.length, 'every participant with a vote is asked once');
+        const votes = standings.get(one);
+        const known = [...(votes?.values() ?? [])];
+        assert(
+          [...one.others, ...one.missed].every((voter) => votes?.has(targetNo(voter))),
+          'every participant with a vote is asked',
+        );
         assert(this.underWay.has(one.id), 'operations on one transaction are serialized');
         const isPrepared = isDurable && known.every((standing) => standing === DtxStanding.PREPARED);
         // One that was refilled may not know a transaction that a silent one has committed.
-        const mayAbort = one.missed.length === 0 || !known.includes(DtxStanding.UNDECIDED);
+        const wasRefused = members.some((member) => member.since <= (one.dtx.version ?? -1) && isAbsent(votes?.get(targetNo(member))));
+        const mayAbort = one.missed.length === 0 || wasRefused || !known.includes(DtxStanding.UNDECIDED);
         if (one.dtx.isCommitted || isPrepared || known.includes(DtxStanding.COMMITTED)) counting.push(one);
         else if (mayAbort && known.some(isAbsent)) ending.push(takeBack(this.host, this.calls, place, one, one.others));
       }
@@ -138,6 +157,41 @@ export class DtxDecider {
 
   private async follow(place: DtxPlace, leader: DtxParticipant, dtxs: readonly OpenDtx[], version: number): Promise<void> {
     const standings = await this.ask(place, leader, dtxs);
+    await this.apply(place, dtxs, standings, version);
+  }
+
+  /**
+   * A copy commits if the transaction has committed anywhere. It aborts when no participant in service holds the transaction, and no
+   * target in service has committed it: the participants may have been emptied or lost after another copy has learned of the commit.
+   */
+  private async learn(
+    place: DtxPlace,
+    copies: readonly OpenDtx[],
+    serves: (one: DtxParticipant) => boolean,
+    version: number,
+  ): Promise<void> {
+    if (copies.length === 0) return;
+    const elsewhere = (targets: readonly DtxParticipant[]): DtxParticipant[] => targets.filter((one) => !this.host.isHere(one));
+    const votersOf = ({ participants }: OpenDtx): DtxParticipant[] => elsewhere(participants.filter(serves));
+    const votes = await this.standingsOf(place, copies, votersOf);
+    const unknown = copies.filter((dtx) => isAbsent(outcomeOf(votes.get(dtx), votersOf(dtx))));
+    const members = unknown.length > 0 ? elsewhere(await this.members(place)) : [];
+    const polled = await this.standingsOf(place, unknown, ({ participants }) => [
+      ...members,
+      ...elsewhere(participants.filter((one) => !serves(one))),
+    ]);
+    const outcomes = copies.map((dtx) =>
+      polled.has(dtx) ? outcomeOf(polled.get(dtx), members) : outcomeOf(votes.get(dtx), votersOf(dtx)),
+    );
+    await this.apply(place, copies, outcomes, version);
+  }
+
+  private async members(place: DtxPlace): Promise<readonly DtxMember[]> {
+    return (await this.host.members?.(place)) ?? [];
+  }
+
+  /** Does here what others have decided. */
+  private async apply(place: DtxPlace, dtxs: readonly OpenDtx[], standings: readonly DtxStanding[], version: number): Promise<void> {
     // another leader may have asked this target since, and relies on what it was told
     if (this.host.mapVersion(place) !== version) return;
     const committed = dtxs.filter((_, i) => standings[i] === DtxStanding.COMMITTED).map(({ id }) => id);
@@ -149,12 +203,16 @@ export class DtxDecider {
   }
 
   /** What the others know of each. */
-  private async standingsOf(place: DtxPlace, led: readonly Led[]): Promise<ReadonlyMap<Led, readonly DtxStanding[]>> {
-    const found = new Map<Led, DtxStanding[]>(led.map((one) => [one, []]));
+  private async standingsOf<T extends DtxTry>(
+    place: DtxPlace,
+    tries: readonly T[],
+    targetsOf: (one: T) => readonly DtxParticipant[],
+  ): Promise<ReadonlyMap<T, Standings>> {
+    const found = new Map(tries.map((one) => [one, new Map<number, DtxStanding>()]));
     await Promise.all(
-      byTarget(led, ({ others, missed }) => [...others, ...missed]).map(async ({ to, things }) => {
+      byTarget(tries, targetsOf).map(async ({ to, things }) => {
         const standings = await this.ask(place, to, things);
-        things.forEach((one, i) => found.get(one)?.push(standings[i] ?? DtxStanding.UNDECIDED));
+        things.forEach((one, i) => found.get(one)?.set(targetNo(to), standings[i] ?? DtxStanding.UNDECIDED));
       }),
     );
     return found;
@@ -172,6 +230,12 @@ export class DtxDecider {
       return tries.map(() => DtxStanding.UNDECIDED);
     }
   }
+}
+
+/** Committed if any target says so, and unknown if all `witnesses` do. */
+function outcomeOf(standings: Standings | undefined, witnesses: readonly DtxParticipant[]): DtxStanding {
+  if ([...(standings?.values() ?? [])].includes(DtxStanding.COMMITTED)) return DtxStanding.COMMITTED;
+  return witnesses.every((one) => isAbsent(standings?.get(targetNo(one)))) ? DtxStanding.UNKNOWN : DtxStanding.UNDECIDED;
 }
 
 /** Does something with a transaction. Its leader may have decided it a moment before: then that counts. */

@@ -1,9 +1,9 @@
 import { hlcToMs, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { getLogger, type Timer } from '@daos/gurt';
-import type { DtxId } from '@daos/vos';
+import { dtxIdEquals, type DtxId } from '@daos/vos';
 
 import type { DtxDecider } from './decider.js';
-import type { DtxHost, DtxPlace, OpenDtx } from '../host.js';
+import type { DtxHost, DtxPlace, DtxTry, OpenDtx } from '../host.js';
 import { targetNo, type DtxParticipant } from '../participants.js';
 import { PlaceMap } from '../place_map.js';
 import type { DtxUnderWay } from '../under_way.js';
@@ -34,6 +34,8 @@ class Watched {
   failure: string | undefined;
   /** What the last pass has left undecided. */
   undecided: readonly OpenDtx[] = [];
+  /** Those for which the last pass has needed excluded participants. */
+  inDoubt: readonly OpenDtx[] = [];
   /** By `targetNo`: leaders of transactions that block reads here until their commit arrives. */
   readonly blockingLeaders = new Map<number, DtxParticipant>();
 
@@ -101,6 +103,11 @@ export class DtxResync {
     };
   }
 
+  /** Whether an undecided transaction waits for an excluded participant, which may never return. */
+  isInDoubt(place: DtxPlace, { id, epoch }: DtxTry): boolean {
+    return this.watched.get(place)?.inDoubt.some((one) => one.epoch === epoch && dtxIdEquals(one.id, id)) ?? false;
+  }
+
   close(): void {
     this.isClosed = true;
     for (const { timer } of this.watched.all()) timer?.cancel();
@@ -136,7 +143,7 @@ export class DtxResync {
     let openCount = 1;
     let dueCount = 0;
     try {
-      await this.decider.decide(place, await this.due(place, await this.open(place)));
+      watched.inDoubt = await this.decider.decide(place, await this.due(place, await this.open(place)));
       const now = this.host.now();
       const left = await this.open(place);
       watched.undecided = left.filter(({ isCommitted }) => !isCommitted);

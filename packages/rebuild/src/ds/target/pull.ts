@@ -9,10 +9,19 @@ import {
   type Uuid,
 } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
+import { dsDtx } from '@daos/dtx/ds';
 import { ReqType } from '@daos/engine';
 import { Semaphore, assert, getLogger } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
-import { TierFullError, vosShardCopy, type VosContainer, type VosExported, type VosShardCopy, type VosShardExport } from '@daos/vos';
+import {
+  TierFullError,
+  VosDoubts,
+  vosShardCopy,
+  type VosContainer,
+  type VosExported,
+  type VosShardCopy,
+  type VosShardExport,
+} from '@daos/vos';
 
 import type { MissingShardMessage } from '../../rpc.js';
 import { ClientWatch } from './client_watch.js';
@@ -141,6 +150,7 @@ export class Pull {
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
     // aggregation leaves these objects as they are; what was here before a failure goes
     const settled = mayHaveEarlierState(context) ? settings.epoch : 0n;
+    const doubts = new VosDoubts();
     for (let sources = places; ;) {
       try {
         const restored = await lost.restored(
@@ -151,12 +161,13 @@ export class Pull {
             const part = await this.read(source, container, there, request);
             // how much of it stays in memory is up to the one who asked
             this.reads.written(part);
+            if (this.reads.mayHaveDoubts(container)) doubts.note(part);
             return part;
           },
         );
         if (restored) {
           await dsContShard(xs, settings.pool, container, (vos) =>
-            this.copy(vos, shard, { settled, read: (request) => restored.read(request) }),
+            this.copy(vos, shard, { settled, read: async (request) => doubts.mark(await restored.read(request)) }),
           );
         }
         context.counts.objects++;
@@ -204,6 +215,7 @@ export class Pull {
       flavours: flavoursOf(oid),
       epoch: settings.epoch,
       inTurn: (work) => this.turns.run(work),
+      onDoubt: () => dsDtx(context.xs).opened({ pool: settings.pool, container: shard.container }),
       retry: async (error) => {
         if (!(await this.overdraws(error))) await retry(error);
       },

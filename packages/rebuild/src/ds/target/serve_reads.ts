@@ -12,9 +12,10 @@ import {
   type VosContainer,
   type VosExported,
   type VosLoan,
+  type VosShardExport,
 } from '@daos/vos';
 
-import { REBUILD_DIGESTS, REBUILD_MISSING, REBUILD_READ, type ReadPart, type WantedPart } from '../../rpc.js';
+import { REBUILD_DIGESTS, REBUILD_MISSING, REBUILD_READ, REBUILD_READ_DOUBTS, type ReadPart, type WantedPart } from '../../rpc.js';
 import type { RunId } from '../run_id.js';
 import { REPLY_BYTES_MAX } from './shard_reads.js';
 
@@ -24,44 +25,11 @@ const SLICE_MS = 1;
 const SLICES_MAX = 64;
 const UNDECIDED = new DaosError('INPROGRESS').status;
 
+type Doubts = Pick<VosShardExport, 'isInDoubt'>;
+
 /** Serves other targets that fill shards with what this one has. `checkRun` returns a run's epoch, or throws if this target is not in it. */
 export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => Epoch): void {
-  xs.handle(
-    REBUILD_READ,
-    async (request) => {
-      checkServer(REBUILD_READ.name, request);
-      const { pool, run, container, parts: wanted } = request.input;
-      checkRun(pool, run);
-      const parts: ReadPart[] = [];
-      const data: Uint8Array[] = [];
-      const loans: VosLoan[] = [];
-      const giveBack = (): void => {
-        for (const loan of loans) loan.release();
-      };
-      const turns = xs.sched.request({ type: ReqType.MIGRATE, pool });
-      const reading = dsContShard(xs, pool, container, async (vos) => {
-        const reader = new ReplyReader(vos, loans, () => turns.yield());
-        for (const part of wanted) {
-          const read = await reader.read(part);
-          parts.push(read.part);
-          data.push(...read.data);
-          if (reader.isFull) break;
-        }
-      });
-      try {
-        await reading;
-      } catch (error) {
-        giveBack();
-        throw error;
-      } finally {
-        turns.end();
-      }
-      // nobody may have this container open, who would see to what is undecided there
-      if (parts.some(({ status }) => status === UNDECIDED)) dsDtx(xs).opened({ pool, container });
-      return { output: { parts }, data, onSent: giveBack };
-    },
-    { type: ReqType.MIGRATE, pool: ({ pool }) => pool },
-  );
+  for (const rpc of [REBUILD_READ, REBUILD_READ_DOUBTS]) serveParts(xs, rpc, checkRun);
   xs.handle(
     REBUILD_DIGESTS,
     async (request) => {
@@ -70,7 +38,9 @@ export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => Ep
       checkRun(pool, run);
       const oid = { hi: oidHi, lo: oidLo };
       const range = { oid: { oid, shard, layoutVersion }, flavours: flavoursOf(oid), epr: { lo: 0n, hi }, ...(from && { from }) };
-      const { object, dkeys, next } = await dsContShard(xs, pool, container, (vos) => vosShardDigests(vos, range));
+      const { object, dkeys, next } = await dsContShard(xs, pool, container, (vos) =>
+        vosShardDigests(vos, { ...range, ...doubtsOf(xs, pool, container) }),
+      );
       return { output: { object, dkeys: [...dkeys], next } };
     },
     { type: ReqType.MIGRATE, pool: ({ pool }) => pool },
@@ -92,6 +62,49 @@ export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => Ep
   });
 }
 
+function serveParts(xs: Xstream, rpc: typeof REBUILD_READ, checkRun: (pool: Uuid, run: RunId) => Epoch): void {
+  xs.handle(
+    rpc,
+    async (request) => {
+      checkServer(rpc.name, request);
+      const { pool, run, container, parts: wanted } = request.input;
+      checkRun(pool, run);
+      const parts: ReadPart[] = [];
+      const data: Uint8Array[] = [];
+      const loans: VosLoan[] = [];
+      const giveBack = (): void => {
+        for (const loan of loans) loan.release();
+      };
+      const turns = xs.sched.request({ type: ReqType.MIGRATE, pool });
+      const reading = dsContShard(xs, pool, container, async (vos) => {
+        const reader = new ReplyReader(vos, loans, () => turns.yield(), rpc === REBUILD_READ_DOUBTS ? doubtsOf(xs, pool, container) : {});
+        for (const part of wanted) {
+          const read = await reader.read(part);
+          parts.push(read.part);
+          data.push(...read.data);
+          if (reader.isFull) break;
+        }
+      });
+      try {
+        await reading;
+      } catch (error) {
+        giveBack();
+        throw error;
+      } finally {
+        turns.end();
+      }
+      // nobody may have this container open, who would see to what is undecided there
+      if (parts.some(({ status }) => status === UNDECIDED)) dsDtx(xs).opened({ pool, container });
+      return { output: { parts }, data, onSent: giveBack };
+    },
+    { type: ReqType.MIGRATE, pool: ({ pool }) => pool },
+  );
+}
+
+function doubtsOf(xs: Xstream, pool: Uuid, container: Uuid): Doubts {
+  return { isInDoubt: (dtx) => dsDtx(xs).isInDoubt({ pool, container }, dtx) };
+}
+
 /** Reads the parts of one reply, in slices between which other work gets its turn. */
 class ReplyReader {
   private bytes = 0;
@@ -102,6 +115,7 @@ class ReplyReader {
     private readonly vos: VosContainer,
     private readonly loans: VosLoan[],
     private readonly nextTurn: () => Promise<unknown>,
+    private readonly doubts: Doubts,
   ) {}
 
   get isFull(): boolean {
@@ -141,6 +155,7 @@ class ReplyReader {
       verifies,
       loans: this.loans,
       bytesMax: REPLY_BYTES_MAX - this.bytes,
+      ...this.doubts,
       ...(dkeys && { dkeys }),
       ...(anchor && { anchor }),
     });

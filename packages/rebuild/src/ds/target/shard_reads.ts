@@ -1,11 +1,11 @@
 import { targetTag } from '@daos/cart';
-import { DaosError, type UnitOid, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type UnitOid, type Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 import { assert } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 import type { VosExported, VosShardExport } from '@daos/vos';
 
-import { REBUILD_READ } from '../../rpc.js';
+import { REBUILD_READ, REBUILD_READ_DOUBTS } from '../../rpc.js';
 import type { RunId } from '../run_id.js';
 import type { ClientWatch } from './client_watch.js';
 import { ReplyMemory, type LentReply } from './reply_memory.js';
@@ -48,6 +48,10 @@ interface Queue {
 export class ShardReads {
   private readonly queues = new Map<string, Queue>();
   private heldBytes = 0;
+  /** Containers in which a read has met an undecided transaction. */
+  private readonly undecided = new Set<Uuid>();
+  /** Ranks of a release without `REBUILD_READ_DOUBTS`. */
+  private readonly oldRanks = new Set<number>();
   /** When parts came that are not written yet. */
   private readonly cameAtMs = new WeakMap<VosExported, number>();
   private readonly memory = new ReplyMemory();
@@ -71,6 +75,11 @@ export class ShardReads {
       // others of the same turn come along
       if (queue.asked.length === 1) setImmediate(() => this.send(key, queue));
     });
+  }
+
+  /** Whether parts of a container may have writes of transactions in doubt. */
+  mayHaveDoubts(container: Uuid): boolean {
+    return this.undecided.has(container);
   }
 
   /** A part that `read` gave is not needed any more. */
@@ -123,12 +132,13 @@ export class ShardReads {
         anchor,
       }),
     );
+    const rpc = this.mayHaveDoubts(container) && !this.oldRanks.has(source.rank) ? REBUILD_READ_DOUBTS : REBUILD_READ;
     const lent = isLent ? this.memory.lend() : undefined;
     try {
       const to = { rank: source.rank, tag: targetTag(source.target) };
       const { output, data } = await this.xs.cart.call(
         to,
-        REBUILD_READ,
+        rpc,
         { pool: this.pool, run: this.run, container, parts },
         { timeoutMs: TIMEOUT_MS, sink: lent?.sink },
       );
@@ -138,7 +148,9 @@ export class ShardReads {
       output.parts.forEach(({ status, message, sizes, next }, i) => {
         const [rows = new Uint8Array(0), ...values] = sizes.map((size) => data.subarray(at, (at += size)));
         if (status !== 0) {
-          asked[i]?.reject(DaosError.fromStatus(status, message));
+          const error = DaosError.fromStatus(status, message);
+          if (error.der === 'INPROGRESS') this.undecided.add(container);
+          asked[i]?.reject(error);
           return;
         }
         // keys are kept as they come
@@ -153,6 +165,10 @@ export class ShardReads {
       });
       return asked.slice(output.parts.length);
     } catch (error) {
+      if (rpc === REBUILD_READ_DOUBTS && isDaosError(error, 'UNREG')) {
+        this.oldRanks.add(source.rank);
+        return asked;
+      }
       for (const { reject } of asked) reject(error);
       return [];
     } finally {
