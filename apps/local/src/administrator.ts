@@ -81,8 +81,9 @@ export class Administrator implements Disposable {
     for (;;) {
       let states: string;
       try {
-        const { members } = await systemQuery(this.client, { failOnUnavailable: true }, { timeoutMs: CALL_TIMEOUT_MS });
-        if (members.filter((member) => member.state === 'joined').length >= count) return;
+        const { members, retiredRanks } = await systemQuery(this.client, { failOnUnavailable: true }, { timeoutMs: CALL_TIMEOUT_MS });
+        const awaited = retiredRanks.length > 0 ? members.length : count;
+        if (members.filter((member) => member.state === 'joined').length >= awaited) return;
         states = members.map((member) => `rank ${member.rank} ${member.state}`).join(', ');
       } catch (error) {
         if (isFault(error, FAULT_ROLLED_BACK)) throw error;
@@ -113,7 +114,8 @@ export class Administrator implements Disposable {
   }
 
   async resizePool(label: string, totalBytes: bigint): Promise<void> {
-    await poolResize(this.client, label, { totalBytes });
+    // The storage of each engine is sized for its share, whichever ranks are excluded at this start.
+    await poolResize(this.client, label, { totalBytes, countsAllRanks: true });
   }
 
   /** Ends what is still waiting for an answer. */

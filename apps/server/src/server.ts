@@ -61,6 +61,7 @@ import { groupUpdateOf } from './system/group_updater.js';
 import { HostCaller } from './system/host_caller.js';
 import { ManagementService } from './system/management_service.js';
 import { requestJoin } from './system/join_request.js';
+import { retiredMetrics } from './system/retired_ranks.js';
 import { awaitOwnAddress, findOwnAddress, hostOfAddress, shortName, type OwnAddress } from './system/own_address.js';
 import { RANK_NONE } from './system/member.js';
 import { readinessProblems } from './telemetry/readiness.js';
@@ -295,7 +296,7 @@ export class DaosServer {
     const scraper = new EngineScraper({
       instances: harness.instances,
       log,
-      own: () => expiryMetrics(serverCertificates(config.transport)),
+      own: () => [...expiryMetrics(serverCertificates(config.transport)), ...retiredMetrics(this.ms.localDb?.state)],
     });
     try {
       const readiness = () => readinessProblems(this.context, this.client);

@@ -8,6 +8,7 @@ import { RasId, RasSeverity, RasType, rasEvent } from './events/ras_event.js';
 import type { EngineInstance, InstanceExit } from './harness/instance.js';
 import { RestartLimit } from './harness/restart_limit.js';
 import type { ManagementService } from './system/management_service.js';
+import { RETIRED_REFUSAL } from './system/retired_ranks.js';
 
 export interface SupervisorOptions {
   readonly log: ControlLog;
@@ -82,6 +83,7 @@ export class Supervisor {
       return;
     }
     log.error(`instance ${instance.index} exited with status: ${exit.reason}`);
+    if (exit.reason.includes(RETIRED_REFUSAL)) return;
     if (exit.rank === undefined) {
       log.error(`engine ${instance.index} did not start; it is not restarted by itself: fix the cause, then restart daos_server`);
       return;

@@ -106,6 +106,7 @@ export {
   poolUpgrade,
   type PoolRanksParams,
 } from './api/pool_ranks.js';
+export { systemRetire } from './api/system_retire.js';
 export { poolResize, type PoolResizeParams } from './api/pool_resize.js';
 export { FAULT_ROLLED_BACK, databaseAcceptRollback, poolAcceptRollback, type AcceptRollbackOptions } from './api/rollback.js';
 export { poolDeleteAcl, poolGetAcl, poolOverwriteAcl, poolUpdateAcl } from './api/pool_acl.js';

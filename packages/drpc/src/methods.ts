@@ -49,6 +49,8 @@ export const MgmtMethod = {
   POOL_ROLLBACK: 293,
   POOL_EVICT: 230,
   POOL_DRAIN: 231,
+  /** Not in DAOS. */
+  POOL_RETIRE: 297,
   GROUP_UPDATE: 232,
   NOTIFY_EXIT: 233,
   NOTIFY_POOL_CONNECT: 235,

@@ -154,6 +154,15 @@ export const POOL_REBUILD_FAILURE = defineServiceRpc({
   request: {},
   reply: { detail: f.str },
 });
+/** Records that ranks have left for good, unless the pool needs one: `obstacle` then says why. Other pools' ranks are ignored. */
+export const POOL_RETIRE = defineServiceRpc({
+  ...pool,
+  name: 'POOL_RETIRE',
+  index: 130,
+  callers: 'servers',
+  request: { ranks: f.array(f.u32), isDryRun: f.bool },
+  reply: { obstacle: f.str },
+});
 /** See `PoolHealth`. */
 export const POOL_QUERY_HEALTH = defineServiceRpc({
   ...pool,

@@ -166,7 +166,7 @@ describe("the README's list of unsupported commands", () => {
       // Otherwise it serves until it is interrupted; console.long.test.ts runs it.
       [/^console$/, `--token-file ${join(temp.work, 'absent')}`],
       [/^system cleanup$/, 'machine'],
-      [/^system (clear-exclude|drain|exclude|reintegrate|start)$/, '--ranks 9'],
+      [/^system (clear-exclude|drain|exclude|reintegrate|retire|start)$/, '--ranks 9'],
       [/^system set-attr$/, 'key:value'],
       [/^system del-attr$/, 'key'],
       [/^system set-prop$/, 'pool_scrub_thresh:0'],

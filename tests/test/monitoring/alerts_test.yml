@@ -12,6 +12,8 @@ tests:
       - {series: 'engine_rank{job="daos", instance="a", rank="0"}', values: 0x4 stale}
       - {series: 'engine_rank{job="daos", instance="b", rank="1"}', values: 1x4 stale}
       - {series: 'engine_rank{job="daos", instance="b", rank="2"}', values: 2x25}
+      - {series: 'engine_rank{job="daos", instance="b", rank="4"}', values: 4x4 stale}
+      - {series: 'engine_retired{job="daos", instance="d", rank="4"}', values: _x5 1x20}
       # It has moved to another address.
       - {series: 'engine_rank{job="daos", instance="b", rank="3"}', values: 3x4 stale}
       - {series: 'engine_rank{job="daos", instance="d", rank="3"}', values: _x5 3x20}

@@ -159,6 +159,12 @@ export const SYSTEM_GROUP: CliGroup = {
       run: async (context) => (await import('./drain.js')).run(context, true),
     },
     {
+      name: 'retire',
+      description: 'remove ranks from the system for good, once no pool needs them; this cannot be undone',
+      options: SELECTION_OPTIONS,
+      run: async (context) => (await import('./retire.js')).run(context),
+    },
+    {
       name: 'self-heal',
       description: 'self-healing',
       commands: [

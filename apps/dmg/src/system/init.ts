@@ -75,9 +75,10 @@ async function advance(
   }
 
   let members: readonly SystemMember[] = [];
+  let retiredRanks: readonly number[] = [];
   if (storage.some(({ rank }) => rank !== RANK_NONE)) {
     try {
-      ({ members } = await systemQuery(client, {}, CALL));
+      ({ members, retiredRanks } = await systemQuery(client, {}, CALL));
     } catch (error) {
       const untouched = empty.length > 0 ? `; the empty storage of ${HostList.of(empty)} is not formatted without it` : '';
       return `the management service of the existing system (${describeError(error)})${untouched}`;
@@ -88,7 +89,7 @@ async function advance(
     await format(empty);
   }
   const hasJoined = (one: Storage): boolean =>
-    members.some((member) => owns(member, one) && (member.state === 'joined' || hasLeft(member)));
+    retiredRanks.includes(one.rank) || members.some((member) => owns(member, one) && (member.state === 'joined' || hasLeft(member)));
   const absent = [...empty, ...storage.filter((one) => !hasJoined(one)).map(({ host }) => host)];
   return absent.length === 0 ? undefined : `the engines of ${HostList.of(absent).uniq()} to join`;
 }

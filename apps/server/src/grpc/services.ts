@@ -75,6 +75,7 @@ import { evalPoolSelfHeal, evalSystemSelfHeal } from '../mgmt/self_heal.js';
 import { cleanUpMachine } from '../mgmt/system_cleanup.js';
 import { excludeRanks, startSystem, stopSystem } from '../mgmt/system_control.js';
 import { drainSystem, manageRebuild, rebuildHandlers } from '../mgmt/system_pools.js';
+import { retireRanks } from '../mgmt/system_retire.js';
 import { eraseSystem } from '../mgmt/system_erase.js';
 import { setSystemProperties } from '../mgmt/system_scrub.js';
 import { querySystem } from '../mgmt/system_query.js';
@@ -218,6 +219,7 @@ function poolHandlers(context: ServerContext, creator: PoolCreator): Handlers {
     poolSelfHealEval: selfHeal,
     systemSelfHealEval: evalSystemSelfHeal(context, selfHeal),
     systemSetProp: setSystemProperties(context, locks),
+    systemRetire: byHostName(retireRanks(context, locks)),
     systemDrain: byHostName(drainSystem(context, ranks)),
     systemRebuildManage: manageRebuild(context, locks),
     poolGetAcl: forwardToPool(context, MgmtMethod.POOL_GET_ACL, GetACLReq, ACLResp),

@@ -5,6 +5,7 @@ import type { ServerContext } from '../context.js';
 import { ATTR_PROVIDERS } from '../system/join.js';
 import { isAvailable, matchesStateMask, type Member } from '../system/member.js';
 import { readProperty } from '../system/properties.js';
+import { retiredRanks } from '../system/retired_ranks.js';
 import { selectMembers } from '../system/selection.js';
 
 /** Members of the system, of the chosen ranks or hosts and states. */
@@ -19,6 +20,7 @@ export function querySystem(context: ServerContext, request: SystemQueryReq): Sy
       .map((member) => memberToWire(member, context.ms.rankNotes.of(member.rank))),
     absentranks: selection.absentRanks.toString(),
     absenthosts: selection.absentHosts,
+    retiredRanks: retiredRanks(db.state).map(({ rank }) => rank),
     dataVersion: BigInt(db.version),
     providers: [db.state.attributes.get(ATTR_PROVIDERS) ?? ''].filter((provider) => provider !== ''),
     sysSelfHealPolicy: readProperty(db.state.attributes, 'self_heal'),

@@ -17,6 +17,7 @@ import { isCheckerEnabled } from './check_state.js';
 import { RANK_NONE, type Member } from './member.js';
 import { isForgotten } from './relocation.js';
 import { replacedUuidAfter } from './replacement.js';
+import { isRetired, refuseRetiredStorage } from './retired_ranks.js';
 import { SystemOp, type SystemChange, type SystemState } from './system_state.js';
 
 /** Attribute that holds the fabric providers of the system; the first member sets it. */
@@ -54,6 +55,7 @@ export function joinAddress(address: string, peer: string): string {
  */
 export function planJoin(state: SystemState, request: JoinReq, address: string, mayBeRankZero: boolean): JoinPlan {
   checkRequest(state, request);
+  refuseRetiredStorage(state, request);
   const existing = findExisting(state, request);
   checkMode(state, request, existing);
   if (existing) return rejoin(state, request, address, existing);
@@ -62,7 +64,7 @@ export function planJoin(state: SystemState, request: JoinReq, address: string, 
   if (request.replace) return replace(state, request, address, twin);
   if (twin) throw faultMemberExists(twin.rank, twin.uuid);
   if (request.rank !== RANK_NONE && request.hasPools && !request.checkMode) throw faultUnknownRankHasPools(request.rank);
-  const freeRank = mayBeRankZero && !state.memberByRank(0) ? 0 : state.nextRank;
+  const freeRank = mayBeRankZero && !state.memberByRank(0) && !isRetired(state, 0) ? 0 : state.nextRank;
   const rank = request.rank === RANK_NONE ? freeRank : request.rank;
   return { change: { op: SystemOp.ADD_MEMBER, member: memberOf(request, address, rank) }, rank, isNew: true };
 }

@@ -12,6 +12,8 @@ export interface PoolRecord {
   /** Ranks that it was created on, and the bytes it takes on each of them, per tier. */
   readonly ranks: readonly number[];
   readonly tierBytes: readonly number[];
+  /** The total size that the last resize asked for, or 0. */
+  readonly requestedBytes?: number;
   /** Control address of the server that led when it was created, whose engine did the work. */
   readonly creator?: string;
   /**

@@ -4,9 +4,11 @@ import { HostList, RankSet } from '@daos/control';
 import { faultAdminExcluded } from '../faults.js';
 import type { Member } from './member.js';
 
+type Located = Pick<Member, 'rank' | 'address'>;
+
 /** Which members a system operation means, and what was asked for that is not there. */
-export interface Selection {
-  readonly members: readonly Member[];
+export interface Selection<T = Member> {
+  readonly members: readonly T[];
   readonly absentRanks: RankSet;
   readonly absentHosts: string;
   /** False when neither ranks nor hosts were named: all members are meant. */
@@ -14,14 +16,14 @@ export interface Selection {
 }
 
 /** `ranks` and `hosts` as in the request; at most one of them may be given. Host names without a port get `port`. */
-export function selectMembers(all: readonly Member[], ranks: string, hosts: string, port: number): Selection {
+export function selectMembers<T extends Located>(all: readonly T[], ranks: string, hosts: string, port: number): Selection<T> {
   if (ranks !== '' && hosts !== '') throw new DaosError('INVAL', 'ranks and hosts are mutually exclusive');
   if (ranks !== '') return byRanks(all, RankSet.parse(ranks));
   if (hosts !== '') return byHosts(all, hosts, port);
   return { members: all, absentRanks: RankSet.EMPTY, absentHosts: '', isExplicit: false };
 }
 
-function byRanks(all: readonly Member[], wanted: RankSet): Selection {
+function byRanks<T extends Located>(all: readonly T[], wanted: RankSet): Selection<T> {
   const known = new Set(all.map((member) => member.rank));
   return {
     members: all.filter((member) => wanted.has(member.rank)),
@@ -31,9 +33,9 @@ function byRanks(all: readonly Member[], wanted: RankSet): Selection {
   };
 }
 
-function byHosts(all: readonly Member[], text: string, port: number): Selection {
+function byHosts<T extends Located>(all: readonly T[], text: string, port: number): Selection<T> {
   const absent: string[] = [];
-  const members = new Set<Member>();
+  const members = new Set<T>();
   for (const name of HostList.parse(text).names()) {
     const address = hostAddress(name, port);
     const found = all.filter((member) => member.address === address);
@@ -55,7 +57,7 @@ function hostAddress(name: string, port: number): string {
 }
 
 /** As `selectMembers`, for operations that never mean all members and that need every one that is named. */
-export function namedMembers(all: readonly Member[], ranks: string, hosts: string, port: number): readonly Member[] {
+export function namedMembers<T extends Located>(all: readonly T[], ranks: string, hosts: string, port: number): readonly T[] {
   if (ranks === '' && hosts === '') throw new Error('no ranks or hosts specified');
   const { members, absentRanks, absentHosts } = selectMembers(all, ranks, hosts, port);
   if (absentRanks.size > 0) throw new Error(`invalid rank(s): ${absentRanks.toString()}`);

@@ -1,20 +1,28 @@
-import { describeError, isWarning, poolList, poolQuery, type ControlClient } from '@daos/control';
+import { describeError, isWarning, poolList, poolQuery, systemQuery, type ControlClient } from '@daos/control';
 
 import type { ServerContext } from '../context.js';
 import { msHealth } from '../mgmt/ms_health.js';
 
 /** For each of two RPCs in a row; a probe needs a timeout of 10 s. */
 const LIMITS = { timeoutMs: 4_000 };
+const RETIRED_TIMEOUT_MS = 1_500;
 
 /**
  * Why this server is not ready; empty when it is. Ready means that the system tolerates the loss of the next server as well as it ever
  * does, so a rolling update that waits for it never takes away a second copy. What cannot be determined counts as a problem.
  */
 export async function readinessProblems(context: ServerContext, client: ControlClient): Promise<string[]> {
-  const idle = context.harness.instances.filter(({ state }) => state !== 'Ready');
+  const { instances } = context.harness;
+  const retired = instances.some(({ state }) => state === 'Stopped') ? await retiredRanks(client) : [];
+  const idle = instances.filter(({ state, rank }) => state !== 'Ready' && !retired.some((one) => one === rank));
   if (idle.length > 0) return idle.map(({ index, state, lastError }) => `engine ${index}: ${state}${lastError && ` (${lastError})`}`);
   const problems = await Promise.all([managementProblems(context), poolProblems(client)]);
   return problems.flat();
+}
+
+async function retiredRanks(client: ControlClient): Promise<readonly number[]> {
+  const response = await systemQuery(client, { failOnUnavailable: true }, { timeoutMs: RETIRED_TIMEOUT_MS }).catch(() => undefined);
+  return response?.retiredRanks ?? [];
 }
 
 async function managementProblems(context: ServerContext): Promise<string[]> {

@@ -1,6 +1,6 @@
 import { isDaosError, uuidFromBytes, uuidToBytes, type Uuid } from '@daos/common';
 import { Upkeep, getLogger } from '@daos/gurt';
-import type { PoolService } from '@daos/pool/ds';
+import { poolRetiredRanks, type PoolService } from '@daos/pool/ds';
 import { RDB_ROOT, rdbIntegerKey, rdbIntegerOf, type RdbTx } from '@daos/rdb';
 
 import type { ContServiceHost } from './cont_service.js';
@@ -43,7 +43,8 @@ export class ContLeftovers {
   }
 
   /** Commits that the ranks still have their shards of the container. */
-  async add(tx: RdbTx, container: Uuid, ranks: readonly number[]): Promise<void> {
+  async add(tx: RdbTx, container: Uuid, away: readonly number[]): Promise<void> {
+    const ranks = mayReturn(tx, away);
     if (ranks.length === 0) return;
     if (!tx.exists(PATH_LEFTOVERS)) tx.createKvs(RDB_ROOT, RootKey.LEFTOVERS, 'integer');
     for (const rank of ranks) {
@@ -57,7 +58,7 @@ export class ContLeftovers {
 
   /** Some rank still has shards of a destroyed container of this UUID. */
   has(tx: RdbTx, container: Uuid): boolean {
-    return ranksOf(tx).some((rank) => tx.lookup(leftoversPath(rank), uuidToBytes(container)) !== undefined);
+    return mayReturn(tx, ranksOf(tx)).some((rank) => tx.lookup(leftoversPath(rank), uuidToBytes(container)) !== undefined);
   }
 
   private async clear(): Promise<void> {
@@ -90,6 +91,11 @@ export class ContLeftovers {
 /** Ranks that have, or had, something left. */
 function ranksOf(tx: RdbTx): number[] {
   return tx.exists(PATH_LEFTOVERS) ? [...tx.childKeys(PATH_LEFTOVERS)].map((key) => Number(rdbIntegerOf(key))) : [];
+}
+
+function mayReturn(tx: RdbTx, ranks: readonly number[]): number[] {
+  const retired = poolRetiredRanks(tx);
+  return ranks.filter((rank) => !retired.includes(rank));
 }
 
 function firstOf(tx: RdbTx, rank: number): Uuid[] {

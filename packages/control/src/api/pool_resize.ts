@@ -6,8 +6,12 @@ import { canRetryPool } from './pool.js';
 
 const POOL_RESIZE = unaryMethod('/mgmt.MgmtSvc/PoolResize', PoolResizeReq, PoolResizeResp);
 
-/** The size of the whole pool, which keeps its tier ratio; or bytes of each tier per rank, where 0 leaves a tier as it is. */
-export type PoolResizeParams = { readonly totalBytes: bigint } | { readonly tierBytes: readonly bigint[] };
+/**
+ * The size of the whole pool, which keeps its tier ratio; or bytes of each tier per rank, where 0 leaves a tier as it is.
+ * Ranks that are out of the pool have a share of `totalBytes` only with `countsAllRanks`.
+ */
+export type PoolResizeParams =
+  { readonly totalBytes: bigint; readonly countsAllRanks?: boolean } | { readonly tierBytes: readonly bigint[] };
 
 /**
  * Grows a pool on its ranks while it is in use. Idempotent: repeat it after a failure, or when the `pendingRanks` of the result run again.
@@ -19,7 +23,10 @@ export async function poolResize(
   params: PoolResizeParams,
   options: ControlOptions = {},
 ): Promise<PoolResizeResp> {
-  const size = 'totalBytes' in params ? { totalBytes: params.totalBytes } : { tierBytes: [...params.tierBytes] };
+  const size =
+    'totalBytes' in params
+      ? { totalBytes: params.totalBytes, countsAllRanks: params.countsAllRanks ?? false }
+      : { tierBytes: [...params.tierBytes] };
   const message = PoolResizeReq.fromPartial({ sys: client.sys, id: pool, ...size });
   return client.callMs('PoolResizeReq', POOL_RESIZE, message, { ...options, canRetry: canRetryPool });
 }

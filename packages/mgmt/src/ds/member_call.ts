@@ -6,6 +6,7 @@ import {
   dsPoolSvcExclude,
   dsPoolSvcRebuildStart,
   dsPoolSvcRebuildStop,
+  dsPoolSvcRetire,
   dsPoolSvcUpgrade,
 } from '@daos/pool/ds';
 import type { RankTargets } from '@daos/pool/rpc';
@@ -25,6 +26,7 @@ import {
   PoolSelfHealEvalReq,
   PoolUpgradeReq,
 } from '@daos/proto/mgmt/pool';
+import { PoolRetireReq, PoolRetireResp } from '@daos/proto/mgmt/retire';
 import { DaosResp } from '@daos/proto/mgmt/svc';
 
 import { drpcMethod, type DrpcMethod } from './dispatch.js';
@@ -49,6 +51,12 @@ export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
         await dsPoolSvcDrain(xs, svcTarget(request), [rankTargets(request)]);
         return {};
       }),
+    ],
+    [
+      MgmtMethod.POOL_RETIRE,
+      drpcMethod('POOL_RETIRE', PoolRetireReq, PoolRetireResp, (request) =>
+        dsPoolSvcRetire(xs, svcTarget(request), request.ranks, request.dryRun),
+      ),
     ],
     [
       MgmtMethod.POOL_REINT,

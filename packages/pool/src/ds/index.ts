@@ -48,7 +48,9 @@ export {
   dsPoolSvcReint,
   dsPoolSvcUpgrade,
   type PoolExtendParams,
+  dsPoolSvcRetire,
 } from './membership/client.js';
+export { poolRetiredRanks } from './membership/retirement.js';
 export { dsPoolDrainSelf } from './membership/own_targets.js';
 export { planResumption, type RebuildRequest } from './membership/rebuild_policy.js';
 export { rebuildRulesOf } from './membership/map_change.js';

@@ -3,6 +3,7 @@ import type { ContainerState } from '@daos/pool/ds';
 import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 
 import { assessHealth, type HealthFacts } from '../../src/ds/health/assessment.js';
+import { poolRetiredRanks, retirementObstacle, withoutRetired } from '../../src/ds/membership/retirement.js';
 
 const { EXCLUDE, FINISH_REBUILD, REINT, EXTEND } = MapOp;
 const BUSY = { ...POOL_REBUILD_NONE, state: 'busy' } as const;
@@ -130,5 +131,40 @@ describe('the health of a pool', () => {
     });
     expect(health.commands[0]).toBe('dmg pool reintegrate --ranks=3 tank');
     expect(health.text).toMatch(/it flaps\ncontainer home is unclean: it becomes healthy/);
+  });
+});
+
+describe('the retirement of a rank', () => {
+  const drained = mapOf(3, MapOp.DRAIN, FINISH_REBUILD);
+  const lost = mapOf(3, EXCLUDE, FINISH_REBUILD);
+  const unclean = [container('home', 0, { unclean: 'manual' })];
+  const obstacle = (map: PoolMap, containers: ContainerState[] = [], serviceRanks = [0]) =>
+    retirementObstacle({ name: 'tank', map, containers, serviceRanks }, 2);
+
+  it('is refused, with the remedy, while the pool needs the rank', () => {
+    for (const map of [mapOf(3), mapOf(3, EXCLUDE, REINT)]) expect(obstacle(map)).toContain('dmg system drain --ranks=2');
+    for (const op of [EXCLUDE, MapOp.DRAIN]) expect(obstacle(mapOf(3, op))).toContain('Rebuild done');
+    expect(obstacle(lost, unclean)).toContain('--force tank home status:healthy');
+    expect(obstacle(drained, [], [0, 1, 2])).toContain('service replica');
+    expect([obstacle(lost), obstacle(drained, unclean)]).toEqual([undefined, undefined]);
+  });
+
+  it('takes it out of verdict, advice and counts', () => {
+    const facts = { map: drained, serviceRanks: [0], containers: [container('safe', 1)], isAlive: (rank: number) => rank !== 2 };
+    expect(assess(facts).commands).toContain('dmg system start --ranks=2');
+    expect(assess({ ...facts, retiredRanks: [2] })).toMatchObject({ degraded: false, commands: [] });
+    expect(assess({ ...facts, retiredRanks: [2], deadRanks: [1] }).commands).toEqual(['dmg system start --ranks=1']);
+    expect(withoutRetired(drained, [2])).toMatchObject({ ranks: [0, 1], disabledRanks: [], targets: { length: 2 } });
+  });
+
+  it('hides no lack of fault domains', () => {
+    expect(assess({ map: drained, serviceRanks: [0], retiredRanks: [2] })).toMatchObject({
+      degraded: true,
+      commands: ['dmg pool extend --ranks=RANK tank'],
+    });
+  });
+
+  it('is read from the record of version 0.3.0', () => {
+    expect(poolRetiredRanks({ lookup: () => Buffer.from('919202cd012c', 'hex') })).toEqual([2, 300]);
   });
 });

@@ -15,6 +15,7 @@ groups:
         expr: |
           (max by (job, rank) (max_over_time(engine_rank[1h]) and on (job, instance) up == 1))
             unless on (job, rank) engine_rank
+            unless on (job, rank) engine_retired
         for: 2m
         labels: {severity: warning}
         annotations:

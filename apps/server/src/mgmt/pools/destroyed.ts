@@ -27,7 +27,13 @@ export async function removePool(context: ServerContext, pool: PoolRecord): Prom
     .filter((member) => !isAvailable(member) && (pool.ranks.includes(member.rank) || !isLeftOutOfGroup(member)))
     .map(({ rank }) => rank);
   await deleteOn(context, pool.uuid, running);
-  if (absent.length > 0) await db.commit(() => tombstone(pool.uuid, absent));
+  if (absent.length > 0)
+    await db.commit((state) =>
+      tombstone(
+        pool.uuid,
+        absent.filter((rank) => state.memberByRank(rank)),
+      ),
+    );
   await db.removePool(pool.uuid);
 }
 
@@ -36,6 +42,13 @@ export function refuseDestroyedUuid(state: SystemState, uuid: string): void {
   const ranks = ranksOf(state, uuid.toLowerCase());
   if (ranks.length === 0) return;
   throw new DaosError('EXIST', `rank ${ranks.join(',')} has yet to delete the destroyed pool ${uuid}: start it, or use another UUID`);
+}
+
+/** Ranks that never return delete nothing. */
+export function forgetInTombstones(state: SystemState, ranks: readonly number[]): SystemChange {
+  const keys = [...state.attributes.keys()].filter((key) => key.startsWith(TOMBSTONE_PREFIX));
+  const left = (key: string): number[] => ranksOf(state, key.slice(TOMBSTONE_PREFIX.length)).filter((rank) => !ranks.includes(rank));
+  return { op: SystemOp.UPDATE_ATTRIBUTES, attributes: Object.fromEntries(keys.map((key) => [key, left(key).join(',')])) };
 }
 
 /**

@@ -6,6 +6,7 @@ import type { ServerContext } from '../../context.js';
 import type { UnaryHandler } from '../../grpc/chain.js';
 import { isAvailable } from '../../system/member.js';
 import { readProperty } from '../../system/properties.js';
+import { isRetired } from '../../system/retired_ranks.js';
 import { forwardToPool } from './forward.js';
 import { explainingRollback } from './rollback.js';
 
@@ -29,7 +30,7 @@ export function queryPool(context: ServerContext): UnaryHandler<PoolQueryReq, Po
     // The pool still counts a rank in that was not excluded from it: its data have a replica less all the same. Of those that were, it knows itself.
     const disabled = RankSet.parse(response.disabledRanks);
     const missing = (state.poolByUuid(response.uuid)?.ranks ?? []).filter((rank) => {
-      if (disabled.has(rank)) return false;
+      if (disabled.has(rank) || isRetired(state, rank)) return false;
       const member = state.memberByRank(rank);
       return member === undefined || !isAvailable(member);
     });

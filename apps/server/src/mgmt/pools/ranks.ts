@@ -17,6 +17,7 @@ import { rankUsage } from '../../system/capacity.js';
 import { encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
 import { confirmReplacements } from '../../system/replacement.js';
+import { isRetired } from '../../system/retired_ranks.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { forwardToPool } from './forward.js';
 import type { PoolLocks } from './locks.js';
@@ -66,6 +67,7 @@ function extendPool(context: ServerContext, locks: PoolLocks): UnaryHandler<Pool
     const db = context.ms.requireLeader();
     const pool = db.findReadyPool(request.id);
     const [scm = 0, data = 0] = pool.tierBytes;
+    for (const rank of request.ranks) refuseRetired(db, rank);
     for (const rank of request.ranks.filter((each) => !pool.ranks.includes(each))) {
       const member = db.state.memberByRank(rank);
       if (!member) throw new Error(`rank ${rank} not found in fault domain tree`);
@@ -82,8 +84,13 @@ function extendPool(context: ServerContext, locks: PoolLocks): UnaryHandler<Pool
   };
 }
 
+function refuseRetired({ state }: SystemDb, rank: number): void {
+  if (isRetired(state, rank)) throw new Error(`rank ${rank} is retired: \`dmg system query\` lists the ranks that a pool can use`);
+}
+
 /** Fault 606 for a rank that is no member of the system. */
 function requireMember(db: SystemDb, rank: number): Member {
+  refuseRetired(db, rank);
   const member = db.state.memberByRank(rank);
   if (!member) throw faultInvalidRanks(String(rank));
   return member;

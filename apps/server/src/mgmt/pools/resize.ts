@@ -7,6 +7,7 @@ import type { UnaryHandler } from '../../grpc/chain.js';
 import { rankUsage } from '../../system/capacity.js';
 import { isAvailable } from '../../system/member.js';
 import type { PoolLocks } from './locks.js';
+import { ranksInUse } from './ranks_in_use.js';
 import { checkRoom, resizedTierBytes } from './size.js';
 
 const RESIZE_TIMEOUT_MS = 60_000;
@@ -22,19 +23,24 @@ export function resizePool(context: ServerContext, locks: PoolLocks): UnaryHandl
   };
 }
 
-async function resize({ ms, harness, transport, log }: ServerContext, request: PoolResizeReq): Promise<PoolResizeResp> {
+async function resize(context: ServerContext, request: PoolResizeReq): Promise<PoolResizeResp> {
+  const { ms, harness, transport, log } = context;
   const db = ms.requireLeader();
   const pool = db.findReadyPool(request.id);
   const [scm = 0n, nvme = 0n] = pool.tierBytes.map(BigInt);
-  const tierBytes = resizedTierBytes(request, [scm, nvme], pool.ranks.length);
   const members = db.state.members.filter((member) => pool.ranks.includes(member.rank) && isAvailable(member));
   if (members.length === 0) throw new Error(`no rank of pool ${pool.label} is running: start them with dmg system start`);
+  const counted = request.countsAllRanks ? pool.ranks : await ranksInUse(context, pool);
+  const requestedBytes = Number(request.totalBytes);
+  // A repetition must not count as shrinking because ranks have returned since.
+  const isMet = requestedBytes > 0 && requestedBytes === pool.requestedBytes && request.totalBytes < (scm + nvme) * BigInt(counted.length);
+  const tierBytes = isMet ? ([scm, nvme] as const) : resizedTierBytes(request, [scm, nvme], counted.length);
   for (const member of members) {
     const usage = await rankUsage(member, db.state.pools, harness, transport);
     checkRoom(member.rank, [tierBytes[0] - scm, tierBytes[1] - nvme], usage, ' in addition to what the pool has');
   }
   const engine = await harness.waitReadyClient();
-  await db.updatePool(pool.uuid, () => ({ tierBytes: tierBytes.map(Number) }));
+  await db.updatePool(pool.uuid, () => ({ tierBytes: tierBytes.map(Number), requestedBytes }));
   const ranks = members.map(({ rank }) => rank);
   const filled = { ...request, totalBytes: 0n, tierBytes: [...tierBytes], ranks };
   const { pendingRanks } = await engine
@@ -47,7 +53,7 @@ async function resize({ ms, harness, transport, log }: ServerContext, request: P
   return {
     status: 0,
     tierBytes: [...tierBytes],
-    ranks: [...pool.ranks],
-    pendingRanks: pool.ranks.filter((rank) => !ranks.includes(rank) || pendingRanks.includes(rank)),
+    ranks: [...counted],
+    pendingRanks: pool.ranks.filter((rank) => db.state.memberByRank(rank) && (!ranks.includes(rank) || pendingRanks.includes(rank))),
   };
 }

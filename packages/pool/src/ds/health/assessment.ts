@@ -131,9 +131,9 @@ function queuedRanks({ returns, name }: HealthFacts): PoolProblem[] {
 
 /** Ranks that the administrator took out are a problem only while the pool misses them. */
 function excludedRanks(facts: HealthFacts): PoolProblem[] {
-  const { map, returns, containers, isAlive, name } = facts;
+  const { map, returns, containers, isAlive, name, retiredRanks = [] } = facts;
   if (!isDegraded(facts) && !containers.some(({ unclean }) => unclean)) return [];
-  const out = map.targetsByStatus(ComponentStatus.DOWN | ComponentStatus.DOWNOUT);
+  const out = map.targetsByStatus(ComponentStatus.DOWN | ComponentStatus.DOWNOUT).filter(({ rank }) => !retiredRanks.includes(rank));
   const ranks = [...new Set(out.map(({ rank }) => rank))].filter((rank) => !returns.some((entry) => entry.rank === rank));
   return ranks.map((rank) => ({
     text: `rank ${rank} is excluded until an administrator reintegrates it${isAlive(rank) ? '' : ', and is not running'}`,

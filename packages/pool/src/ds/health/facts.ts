@@ -1,6 +1,7 @@
 import { PoolProp } from '@daos/common';
 import type { RdbTx } from '@daos/rdb';
 
+import { poolRetiredRanks } from '../membership/retirement.js';
 import { poolPropNumber } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import { isServing, type ToleranceFacts } from './tolerance.js';
@@ -20,6 +21,7 @@ export function toleranceFacts(service: PoolService, tx: RdbTx, deadRanks: reado
   return {
     map: service.map,
     deadRanks,
+    retiredRanks: poolRetiredRanks(tx),
     serviceRanks: service.serviceRanks(),
     serviceFactor: poolPropNumber(tx, PoolProp.SVC_REDUN_FAC),
   };

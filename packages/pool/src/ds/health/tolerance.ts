@@ -8,6 +8,7 @@ export interface ToleranceFacts {
   readonly map: PoolMap;
   /** Ranks with targets in service or a replica of the pool service that do not respond. */
   readonly deadRanks: readonly number[];
+  readonly retiredRanks?: readonly number[];
   readonly serviceRanks: readonly number[];
   /** Undefined where the ranks were not asked. */
   readonly idleReplicas?: IdleReplicas;
@@ -29,9 +30,10 @@ export function serviceTolerance({ serviceRanks, deadRanks, idleReplicas }: Tole
 }
 
 /** What the service would tolerate with all ranks in service, as far as the containers need it; one failure counts for every pool. */
-export function serviceToleranceExpected({ map, serviceFactor, containers }: ToleranceFacts): number {
+export function serviceToleranceExpected({ map, serviceFactor, containers, retiredRanks = [] }: ToleranceFacts): number {
   const needed = containers.reduce((most, { redundancyFactor }) => Math.max(most, redundancyFactor), 1);
   const ranks = new Set(map.targets.filter(hasServed).map(({ rank }) => rank));
+  for (const rank of retiredRanks) ranks.delete(rank);
   return Math.min(needed, serviceFactor, quorumTolerance(ranks.size, 0));
 }
 

@@ -14,6 +14,7 @@ import {
   POOL_REBUILD_START,
   POOL_REBUILD_STOP,
   POOL_REINT,
+  POOL_RETIRE,
   POOL_UPGRADE,
   type PoolMapChange,
   type RankTargets,
@@ -51,6 +52,16 @@ export function dsPoolSvcDrain(xs: Xstream, pool: PoolSvcTarget, targets: readon
  */
 export function dsPoolSvcReint(xs: Xstream, pool: PoolSvcTarget, targets: readonly RankTargets[]): Promise<PoolMapChange> {
   return svcCall(xs, pool, POOL_REINT, { targets: wire(targets) });
+}
+
+/** See `POOL_RETIRE`. */
+export function dsPoolSvcRetire(
+  xs: Xstream,
+  pool: PoolSvcTarget,
+  ranks: readonly number[],
+  isDryRun: boolean,
+): Promise<{ obstacle: string }> {
+  return svcCall(xs, pool, POOL_RETIRE, { ranks, isDryRun });
 }
 
 export interface PoolExtendParams {

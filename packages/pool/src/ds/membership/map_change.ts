@@ -22,6 +22,7 @@ import {
 } from './map_plan.js';
 import { holdMsOf, rebuildHoldMs, rebuildHoldSet } from './rebuild_hold.js';
 import { planRebuild, type RebuildRequest, type RebuildRules } from './rebuild_policy.js';
+import { refuseRetired } from './retirement.js';
 import { absentTargets, withAttempt, withFailures, withoutTargets, type Absence } from './return_plan.js';
 import { byRank, prepareReturning } from './returning.js';
 
@@ -51,6 +52,7 @@ export async function poolExtend(service: PoolService, op: OpId, extension: Exte
   return service.write(
     op,
     async (tx) => {
+      refuseRetired(tx, extension.ranks);
       const plan = planExtension(service.map, extension, mapRulesOf(tx));
       return replace(service, tx, { plan, op: MapOp.EXTEND, source: 'admin' });
     },
@@ -65,6 +67,11 @@ function checkNotRestoring({ host, uuid }: PoolService): void {
 
 /** Queues the change of targets in a transaction. */
 export function changeTargets(service: PoolService, tx: RdbTx, change: TargetsChange): Written<PoolMapChange> {
+  if (change.op === MapOp.REINT)
+    refuseRetired(
+      tx,
+      change.targets.map(({ rank }) => rank),
+    );
   const isOverruled = change.op === MapOp.REINT && change.source === 'detection' && !isAbsent(service.map, tx, change);
   const plan = isOverruled ? { map: service.map, rebuildVersion: 0 } : planTargetsChange(service.map, change, mapRulesOf(tx));
   if (change.op === MapOp.EXCLUDE && !change.force && plan.map !== service.map) checkContainers(service, tx, plan.map);

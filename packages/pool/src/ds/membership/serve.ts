@@ -9,6 +9,7 @@ import {
   POOL_EXTEND,
   POOL_RANKS_GET,
   POOL_REINT,
+  POOL_RETIRE,
   POOL_UPGRADE,
   type PoolMapChange,
   type RankTargets,
@@ -20,6 +21,7 @@ import { poolUpgrade } from '../ops/upgrade.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
 import { poolChangeTargets, poolExtend } from './map_change.js';
+import { poolRetire } from './retirement.js';
 import { systemSelfHealParse } from './system_policy.js';
 
 const SERVER = { serverOnly: true } as const;
@@ -52,6 +54,12 @@ export function serveMembership(system: PoolSystem): void {
       service.duties?.policyChanged();
       return { body: {} };
     },
+    SERVER,
+  );
+  servePoolRpc(
+    system,
+    POOL_RETIRE,
+    async ({ service, body }) => ({ body: { obstacle: await poolRetire(service, body.ranks, body.isDryRun) } }),
     SERVER,
   );
   servePoolRpc(system, POOL_RANKS_GET, async ({ service }) => ({ body: { ranks: service.map.ranks() } }), SERVER);

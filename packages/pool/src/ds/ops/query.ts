@@ -5,6 +5,7 @@ import { FailId, getLogger } from '@daos/gurt';
 import { POOL_REBUILD_NONE, PoolQueryBit, type PoolQueryResult, type PoolTargetInfo, type PoolTargetState } from '../../types.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
 import { isDegraded } from '../health/tolerance.js';
+import { poolRetiredRanks, withoutRetired } from '../membership/retirement.js';
 import { POOL_GLOBAL_VERSION, PoolKey } from '../service/layout.js';
 import type { PoolService } from '../service/pool_service.js';
 import { poolLabel } from '../service/pool_props.js';
@@ -22,15 +23,16 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
   const facts = await service.read((tx) => ({
     isDegraded: isDegraded({ ...toleranceFacts(service, tx, deadRanks), containers: judgesContainers ? service.containerStates(tx) : [] }),
     label: poolLabel(tx),
+    ...withoutRetired(map, poolRetiredRanks(tx)),
     layoutVersion: service.number(tx, PoolKey.GLOBAL_VERSION),
   }));
   const space = bits & PoolQueryBit.SPACE ? await querySpace(service) : { targets: [], deadRanks: [] };
   return {
     uuid: service.uuid,
     label: facts.label,
-    targetCount: map.targets.length,
-    nodeCount: map.ranks().length,
-    disabledTargetCount: map.targets.filter(isDisabled).length,
+    targetCount: facts.targets.length,
+    nodeCount: facts.ranks.length,
+    disabledTargetCount: facts.targets.filter(isDisabled).length,
     isDegraded: facts.isDegraded,
     mapVersion: map.version,
     layoutVersion: facts.layoutVersion,
@@ -38,7 +40,7 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
     leaderRank: service.host.rank,
     serviceRanks: service.serviceRanks(),
     enabledRanks: bits & PoolQueryBit.ENGINES_ENABLED ? map.enabledRanks() : [],
-    disabledRanks: bits & PoolQueryBit.ENGINES_DISABLED ? map.disabledRanks() : [],
+    disabledRanks: bits & PoolQueryBit.ENGINES_DISABLED ? facts.disabledRanks : [],
     deadRanks: map.enabledRanks().filter((rank) => !service.host.isMember(rank) || space.deadRanks.includes(rank)),
     tiers: bits & PoolQueryBit.SPACE ? aggregateSpace(space.targets) : [],
     rebuild: service.rebuild?.status ?? POOL_REBUILD_NONE,

@@ -29,6 +29,8 @@ export const PoolKey = {
   REBUILD: rdbStringKey('rebuild'),
   /** Ranks that failure detection has excluded; the name carries the version of the format. */
   ABSENCES: rdbStringKey('absences_v1'),
+  /** Ranks of the map that have left the system for good. */
+  RETIRED_RANKS: rdbStringKey('retired_ranks_v1'),
   /** Wall-clock time in ms (u64) until which the data of excluded ranks is not rebuilt. */
   REBUILD_HOLD: rdbStringKey('rebuild_hold_v1'),
 } as const;

@@ -10,6 +10,7 @@ import { poolBootstrap, type PoolBootstrap } from './bootstrap.js';
 import { decodeU32, encodeU32 } from './codec.js';
 import type { RankWatch } from '../faults/rank_watch.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
+import { poolRetiredRanks } from '../membership/retirement.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
 import { LeaderDuties } from './leader_duties.js';
@@ -236,6 +237,7 @@ export class PoolService implements RsvcLeader {
       rank: this.host.rank,
       map: this.map,
       faults: this.inTerm?.failures?.faults ?? [],
+      retiredRanks: poolRetiredRanks(tx),
       openHandles: this.number(tx, PoolKey.NHANDLES),
       tolerance: () => ({ ...toleranceFacts(this, tx, deadRanksInUse(this)), containers: this.containerStates(tx) }),
     }));

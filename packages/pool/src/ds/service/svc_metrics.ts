@@ -3,11 +3,13 @@ import { telemetry } from '@daos/gurt';
 
 import { FAULT_KINDS, type Fault } from '../faults/problems.js';
 import { containerTolerance, isDegraded, serviceTolerance, type ToleranceFacts } from '../health/tolerance.js';
+import { withoutRetired } from '../membership/retirement.js';
 
 /** What the metrics tell of a pool's service. */
 interface ServiceFacts {
   readonly rank: number;
   readonly map: PoolMap;
+  readonly retiredRanks?: readonly number[];
   readonly openHandles: number;
   readonly faults: readonly Fault[];
   readonly tolerance: () => ToleranceFacts;
@@ -42,16 +44,17 @@ export class ServiceMetrics {
   }
 
   private refresh(): void {
-    const { rank, map, openHandles, faults } = this.facts();
+    const { rank, map, openHandles, faults, retiredRanks = [] } = this.facts();
+    const { ranks, disabledRanks, targets } = withoutRetired(map, retiredRanks);
     for (const [kind, description] of Object.entries(FAULT_KINDS)) {
       this.gauge(kind, description, faults.filter((fault) => fault.kind === kind).length);
     }
     this.gauge('leader', 'Pool service leader rank', rank);
     this.gauge('open_pool_handles', 'Pool handles held by clients', openHandles);
-    this.gauge('total_ranks', 'Pool storage ranks (total)', map.ranks().length);
-    this.gauge('degraded_ranks', 'Pool storage ranks (degraded)', map.disabledRanks().length);
-    this.gauge('total_targets', 'Pool storage targets (total)', map.targets.length);
-    this.gauge('disabled_targets', 'Pool storage targets (disabled)', map.targetsByStatus(DISABLED).length);
+    this.gauge('total_ranks', 'Pool storage ranks (total)', ranks.length);
+    this.gauge('degraded_ranks', 'Pool storage ranks (degraded)', disabledRanks.length);
+    this.gauge('total_targets', 'Pool storage targets (total)', targets.length);
+    this.gauge('disabled_targets', 'Pool storage targets (disabled)', targets.filter(({ status }) => status & DISABLED).length);
     this.gauge('draining_targets', 'Pool storage targets (draining)', map.targetsByStatus(ComponentStatus.DRAIN).length);
     telemetry.counter(`${this.directory}/map_version`, { description: 'Pool map version' }).set(map.version);
   }

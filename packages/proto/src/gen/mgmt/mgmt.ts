@@ -58,6 +58,7 @@ import {
   PoolSetPropResp,
   PoolUpgradeReq,
 } from "./pool.js";
+import { SystemRetireReq, SystemRetireResp } from "./retire.js";
 import { PoolRollbackReq, PoolRollbackResp } from "./rollback.js";
 import {
   DaosResp,
@@ -399,6 +400,15 @@ export const MgmtSvcService = {
     responseSerialize: (value: SystemExcludeResp): Buffer => Buffer.from(SystemExcludeResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): SystemExcludeResp => SystemExcludeResp.decode(value),
   },
+  systemRetire: {
+    path: "/mgmt.MgmtSvc/SystemRetire" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SystemRetireReq): Buffer => Buffer.from(SystemRetireReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SystemRetireReq => SystemRetireReq.decode(value),
+    responseSerialize: (value: SystemRetireResp): Buffer => Buffer.from(SystemRetireResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SystemRetireResp => SystemRetireResp.decode(value),
+  },
   systemDrain: {
     path: "/mgmt.MgmtSvc/SystemDrain" as const,
     requestStream: false as const,
@@ -627,6 +637,7 @@ export interface MgmtSvcServer extends UntypedServiceImplementation {
   systemStop: handleUnaryCall<SystemStopReq, SystemStopResp>;
   systemStart: handleUnaryCall<SystemStartReq, SystemStartResp>;
   systemExclude: handleUnaryCall<SystemExcludeReq, SystemExcludeResp>;
+  systemRetire: handleUnaryCall<SystemRetireReq, SystemRetireResp>;
   systemDrain: handleUnaryCall<SystemDrainReq, SystemDrainResp>;
   systemRebuildManage: handleUnaryCall<SystemRebuildManageReq, SystemRebuildManageResp>;
   systemSelfHealEval: handleUnaryCall<SystemSelfHealEvalReq, DaosResp>;

@@ -127,6 +127,8 @@ export interface PoolResizeReq {
   tierBytes: bigint[];
   /** Set by the server for the engine. */
   ranks: number[];
+  /** total_bytes includes the shares of ranks that are out of the pool. */
+  countsAllRanks: boolean;
 }
 
 export interface PoolResizeResp {
@@ -1918,7 +1920,7 @@ export const PoolExtendResp: MessageFns<PoolExtendResp> = {
 };
 
 function createBasePoolResizeReq(): PoolResizeReq {
-  return { sys: "", id: "", totalBytes: 0n, tierBytes: [], ranks: [] };
+  return { sys: "", id: "", totalBytes: 0n, tierBytes: [], ranks: [], countsAllRanks: false };
 }
 
 export const PoolResizeReq: MessageFns<PoolResizeReq> = {
@@ -1951,6 +1953,9 @@ export const PoolResizeReq: MessageFns<PoolResizeReq> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.countsAllRanks !== false) {
+      writer.uint32(80).bool(message.countsAllRanks);
     }
     return writer;
   },
@@ -2028,6 +2033,14 @@ export const PoolResizeReq: MessageFns<PoolResizeReq> = {
 
             break;
           }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.countsAllRanks = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2052,6 +2065,7 @@ export const PoolResizeReq: MessageFns<PoolResizeReq> = {
       : 0n;
     message.tierBytes = object.tierBytes?.map((e) => BigInt(e)) || [];
     message.ranks = object.ranks?.map((e) => e) || [];
+    message.countsAllRanks = object.countsAllRanks ?? false;
     return message;
   },
 };

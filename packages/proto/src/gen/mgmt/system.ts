@@ -116,6 +116,8 @@ export interface SystemQueryResp {
   dataVersion: bigint;
   providers: string[];
   sysSelfHealPolicy: string;
+  /** Not in DAOS. */
+  retiredRanks: number[];
 }
 
 export interface SystemEraseReq {
@@ -1513,7 +1515,15 @@ export const SystemQueryReq: MessageFns<SystemQueryReq> = {
 };
 
 function createBaseSystemQueryResp(): SystemQueryResp {
-  return { members: [], absentranks: "", absenthosts: "", dataVersion: 0n, providers: [], sysSelfHealPolicy: "" };
+  return {
+    members: [],
+    absentranks: "",
+    absenthosts: "",
+    dataVersion: 0n,
+    providers: [],
+    sysSelfHealPolicy: "",
+    retiredRanks: [],
+  };
 }
 
 export const SystemQueryResp: MessageFns<SystemQueryResp> = {
@@ -1538,6 +1548,13 @@ export const SystemQueryResp: MessageFns<SystemQueryResp> = {
     }
     if (message.sysSelfHealPolicy !== "") {
       writer.uint32(50).string(message.sysSelfHealPolicy);
+    }
+    if (message.retiredRanks.length !== 0) {
+      writer.uint32(882).fork();
+      for (const v of message.retiredRanks) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -1603,6 +1620,24 @@ export const SystemQueryResp: MessageFns<SystemQueryResp> = {
             message.sysSelfHealPolicy = reader.string();
             continue;
           }
+          case 110: {
+            if (tag === 880) {
+              message.retiredRanks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 882) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.retiredRanks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1628,6 +1663,7 @@ export const SystemQueryResp: MessageFns<SystemQueryResp> = {
       : 0n;
     message.providers = object.providers?.map((e) => e) || [];
     message.sysSelfHealPolicy = object.sysSelfHealPolicy ?? "";
+    message.retiredRanks = object.retiredRanks?.map((e) => e) || [];
     return message;
   },
 };
