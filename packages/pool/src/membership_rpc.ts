@@ -154,7 +154,10 @@ export const POOL_REBUILD_FAILURE = defineServiceRpc({
   request: {},
   reply: { detail: f.str },
 });
-/** Records that ranks have left for good, unless the pool needs one: `obstacle` then says why. Other pools' ranks are ignored. */
+/**
+ * Records that ranks have left for good, unless the pool needs one: `obstacle` then says why. Their service replicas move afterwards, and
+ * are an obstacle until then, except in a dry run. Ranks that are not in the pool are ignored.
+ */
 export const POOL_RETIRE = defineServiceRpc({
   ...pool,
   name: 'POOL_RETIRE',

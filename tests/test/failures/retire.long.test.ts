@@ -17,7 +17,8 @@ describe('dmg system retire', () => {
       await dmg('system drain --ranks=2');
       await until(async () => /disabled=1/.test(await dmg('pool query small')), 1000);
       expect(await dmg('pool resize --size=200MB small')).toMatch(/Total Size\s*: 200 MB/);
-      await until(async () => (await dmg('system retire --ranks=2')).includes('retired ranks: 2'), 1000);
+      await until(async () => /disabled=1/.test(await dmg('pool query tank')), 1000);
+      expect(await dmg('system retire --ranks=2')).toContain('retired ranks: 2');
       expect(await dmg('pool query small')).toMatch(/ntarget=2, disabled=0[^]*Data redundancy: normal/);
       expect(await dmg('pool reintegrate --ranks=2 tank')).toContain('rank 2 is retired');
 

@@ -1,6 +1,7 @@
 import { isDaosError, pause } from '@daos/common';
 import { describeError } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
+import { pollUntil } from '@daos/gurt';
 import { PoolRetireReq, PoolRetireResp, type SystemRetireReq, type SystemRetireResp } from '@daos/proto/mgmt/retire';
 
 import type { ServerContext } from '../context.js';
@@ -16,12 +17,14 @@ import type { PoolLocks } from './pools/locks.js';
 
 /** The host of a retired rank may be gone. */
 const STOP_WAIT_MS = 10_000;
+/** For pool services to move their replicas. */
+const MOVE_WAIT = { everyMs: 500, timeoutMs: 60_000 };
 
 /**
  * Removes ranks from the system for good. A repetition completes what was interrupted.
  *
  * 1. Every pool confirms that it does not need them. A refusal changes nothing.
- * 2. Every pool records them as retired, and takes none of them back from then on.
+ * 2. Every pool records them as retired, moves its service replicas off them, and takes none of them back from then on.
  * 3. The system database records them, and drops them from tombstones and from the members.
  * 4. Their engines are stopped. One that cannot be reached is out of the group, and cannot join again.
  */
@@ -40,7 +43,10 @@ export function retireRanks(context: ServerContext, locks: PoolLocks): UnaryHand
       members.filter(({ address }) => holdsReplica(address)),
       ranks,
     );
-    for (const dryRun of [true, false]) await askPools(context, locks, pools, { ranks, dryRun }, call);
+    const ask = (dryRun: boolean): Promise<string> => askPools(context, locks, pools, { ranks, dryRun }, call);
+    let obstacles = await ask(true);
+    if (obstacles === '') await pollUntil(async () => (obstacles = await ask(false)) === '', MOVE_WAIT);
+    if (obstacles !== '') throw new Error(obstacles);
     await db.commit((state) => {
       checkSystem(state, ranks, pools);
       return noteRetired(named);
@@ -80,19 +86,20 @@ function checkReplicaHosts(hosted: readonly Member[], ranks: readonly number[]):
   );
 }
 
-/** Asks all pools, because an interrupted extension may have added a rank that the record does not list. Throws their objections. */
+/** Asks all pools, because an interrupted extension may have added a rank that the record does not list. Returns their objections. */
 async function askPools(
   context: ServerContext,
   locks: PoolLocks,
   pools: readonly PoolRecord[],
   request: Pick<PoolRetireReq, 'ranks' | 'dryRun'>,
   call: CallContext,
-): Promise<void> {
+): Promise<string> {
   const forward = forwardToPool(context, MgmtMethod.POOL_RETIRE, PoolRetireReq, PoolRetireResp, { locks });
   const obstacles: string[] = [];
   for (const { uuid, label } of pools.filter(({ state }) => state === 'Ready')) {
-    // Outside of the catch below: this failure makes a leader without engines hand over.
+    // Outside of the catch below: these failures send the caller to another leader.
     await context.harness.waitReadyClient();
+    context.ms.requireLeader();
     const { obstacle } = await forward(PoolRetireReq.fromPartial({ ...request, id: uuid }), call).catch((error: unknown) => {
       const name = label || uuid;
       const remedy = isDaosError(error, 'UNREG') ? 'upgrade all servers first' : `retry when \`dmg pool query ${name}\` succeeds`;
@@ -100,7 +107,7 @@ async function askPools(
     });
     if (obstacle !== '') obstacles.push(obstacle);
   }
-  if (obstacles.length > 0) throw new Error(obstacles.join('; '));
+  return obstacles.join('; ');
 }
 
 async function stopEngines({ hosts }: ServerContext, members: readonly Member[]): Promise<void> {

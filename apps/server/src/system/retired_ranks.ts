@@ -34,7 +34,7 @@ export function refuseRetiredStorage(state: SystemState, request: JoinReq): void
   const retired = retiredRanks(state).find(({ rank, uuid }) => rank === request.rank || uuid === request.uuid.toLowerCase());
   if (!retired) return;
   throw new Error(
-    `rank ${retired.rank} ${RETIRED_REFUSAL}: to add the engine as a new rank, restart its server on empty storage and run \`dmg storage format\``,
+    `rank ${retired.rank} ${RETIRED_REFUSAL}: to add this engine as a new rank, give it empty storage, restart its server and run \`dmg storage format\``,
   );
 }
 

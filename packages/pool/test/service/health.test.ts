@@ -4,6 +4,7 @@ import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 
 import { assessHealth, type HealthFacts } from '../../src/ds/health/assessment.js';
 import { poolRetiredRanks, retirementObstacle, withoutRetired } from '../../src/ds/membership/retirement.js';
+import { planReplicas } from '../../src/ds/replicas/replica_plan.js';
 
 const { EXCLUDE, FINISH_REBUILD, REINT, EXTEND } = MapOp;
 const BUSY = { ...POOL_REBUILD_NONE, state: 'busy' } as const;
@@ -138,14 +139,14 @@ describe('the retirement of a rank', () => {
   const drained = mapOf(3, MapOp.DRAIN, FINISH_REBUILD);
   const lost = mapOf(3, EXCLUDE, FINISH_REBUILD);
   const unclean = [container('home', 0, { unclean: 'manual' })];
-  const obstacle = (map: PoolMap, containers: ContainerState[] = [], serviceRanks = [0]) =>
-    retirementObstacle({ name: 'tank', map, containers, serviceRanks }, 2);
+  const obstacle = (map: PoolMap, containers: ContainerState[] = [], deadRanks: number[] = []) =>
+    retirementObstacle({ name: 'tank', map, containers, serviceRanks: [0, 1, 2], deadRanks }, 2);
 
   it('is refused, with the remedy, while the pool needs the rank', () => {
     for (const map of [mapOf(3), mapOf(3, EXCLUDE, REINT)]) expect(obstacle(map)).toContain('dmg system drain --ranks=2');
     for (const op of [EXCLUDE, MapOp.DRAIN]) expect(obstacle(mapOf(3, op))).toContain('Rebuild done');
     expect(obstacle(lost, unclean)).toContain('--force tank home status:healthy');
-    expect(obstacle(drained, [], [0, 1, 2])).toContain('service replica');
+    expect(obstacle(drained, [], [1])).toContain('service replica');
     expect([obstacle(lost), obstacle(drained, unclean)]).toEqual([undefined, undefined]);
   });
 
@@ -155,6 +156,11 @@ describe('the retirement of a rank', () => {
     expect(assess({ ...facts, retiredRanks: [2] })).toMatchObject({ degraded: false, commands: [] });
     expect(assess({ ...facts, retiredRanks: [2], deadRanks: [1] }).commands).toEqual(['dmg system start --ranks=1']);
     expect(withoutRetired(drained, [2])).toMatchObject({ ranks: [0, 1], disabledRanks: [], targets: { length: 2 } });
+  });
+
+  it('moves its service replica, after those of dead ranks', () => {
+    const state = { map: mapOf(5), replicas: [0, 1, 2], self: 0, count: 3, seed: 0, isAlive: (rank: number) => rank !== 2 };
+    expect(planReplicas({ ...state, retired: [0] })).toEqual({ add: [3, 4], remove: [2, 0] });
   });
 
   it('hides no lack of fault domains', () => {

@@ -17,6 +17,8 @@ export interface RetirementFacts {
   readonly name: string;
   readonly map: PoolMap;
   readonly serviceRanks: readonly number[];
+  /** Ranks that stay in the pool, and do not run. */
+  readonly deadRanks: readonly number[];
   readonly containers: readonly ContainerState[];
 }
 
@@ -44,7 +46,15 @@ export function refuseRetired(tx: RdbTx, ranks: readonly number[]): void {
 }
 
 /** Serves `POOL_RETIRE`. */
-export function poolRetire(service: PoolService, ranks: readonly number[], isDryRun: boolean): Promise<string> {
+export async function poolRetire(service: PoolService, ranks: readonly number[], isDryRun: boolean): Promise<string> {
+  const obstacle = await record(service, ranks, isDryRun);
+  const holder = service.serviceRanks().find((rank) => ranks.includes(rank));
+  if (obstacle !== '' || isDryRun || holder === undefined) return obstacle;
+  service.duties?.upkeep.request();
+  return `pool ${service.uuid} is still moving its service replica off rank ${holder}: run the command again`;
+}
+
+function record(service: PoolService, ranks: readonly number[], isDryRun: boolean): Promise<string> {
   return service.change(async (tx) => {
     const { map } = service;
     const retired = poolRetiredRanks(tx);
@@ -54,6 +64,7 @@ export function poolRetire(service: PoolService, ranks: readonly number[], isDry
       name: poolLabel(tx) ?? service.uuid,
       map,
       serviceRanks: service.serviceRanks(),
+      deadRanks: map.enabledRanks().filter((rank) => !service.host.isMember(rank)),
       containers: service.containerStates(tx),
     };
     const [obstacle = ''] = leaving.flatMap((rank) => retirementObstacle(facts, rank) ?? []);
@@ -65,7 +76,7 @@ export function poolRetire(service: PoolService, ranks: readonly number[], isDry
 }
 
 /** Why a pool still needs a rank, with the remedy. */
-export function retirementObstacle({ name, map, serviceRanks, containers }: RetirementFacts, rank: number): string | undefined {
+export function retirementObstacle({ name, map, serviceRanks, deadRanks, containers }: RetirementFacts, rank: number): string | undefined {
   const targets = map.targets.filter((target) => target.rank === rank);
   const hasStatus = (mask: number): boolean => targets.some(({ status }) => (status & mask) !== 0);
   if (hasStatus(UP | UPIN)) {
@@ -82,6 +93,6 @@ export function retirementObstacle({ name, map, serviceRanks, containers }: Reti
       `\`daos container set-prop --force ${name} ${container} status:healthy\``
     );
   }
-  if (!serviceRanks.includes(rank)) return undefined;
-  return `pool ${name} has yet to move its service replica off rank ${rank}: retry when \`dmg pool list --verbose\` no longer lists it`;
+  if (!serviceRanks.includes(rank) || deadRanks.length === 0) return undefined;
+  return `pool ${name} needs its service replica on rank ${rank} while rank ${deadRanks} is down: start or exclude that first`;
 }

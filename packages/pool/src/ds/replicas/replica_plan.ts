@@ -10,6 +10,8 @@ export interface ReplicaState {
   readonly map: PoolMap;
   /** Ranks that hold replicas now. */
   readonly replicas: readonly number[];
+  /** A rank that is only drained keeps its replica; these do not. */
+  readonly retired?: readonly number[];
   /** The leader: it leaves only when it must. */
   readonly self: number | undefined;
   /** As the redundancy factor asks for. */
@@ -34,8 +36,8 @@ export interface ReplicaPlan {
  * - They stand on as many nodes as there are: none has two more than another one that could have one.
  */
 export function planReplicas(state: ReplicaState): ReplicaPlan {
-  const { map, replicas, count, isAlive } = state;
-  const members = map.ranks().filter((rank) => map.rankDomain(rank)?.status === ComponentStatus.UPIN);
+  const { map, replicas, count, isAlive, retired = [] } = state;
+  const members = map.ranks().filter((rank) => map.rankDomain(rank)?.status === ComponentStatus.UPIN && !retired.includes(rank));
   const layout = new ReplicaLayout(state, members.filter(isAlive));
   const possible = Math.min(count, members.length);
   const wanted = possible % 2 === 0 ? Math.max(0, possible - 1) : possible;
@@ -45,9 +47,11 @@ export function planReplicas(state: ReplicaState): ReplicaPlan {
   assert(layout.chosen.size <= count, 'a service has no more replicas than its redundancy factor asks for');
   const dead = replicas.filter((rank) => members.includes(rank) && !isAlive(rank));
   const kept = dead.slice(0, Math.max(0, wanted - layout.chosen.size));
+  // The quorum may need a retired rank that still runs to remove the dead ones.
+  const goesLast = (rank: number): number => Number(retired.includes(rank) && isAlive(rank));
   return {
     add: [...layout.chosen].filter((rank) => !replicas.includes(rank)).sort((a, b) => a - b),
-    remove: replicas.filter((rank) => !layout.chosen.has(rank) && !kept.includes(rank)),
+    remove: replicas.filter((rank) => !layout.chosen.has(rank) && !kept.includes(rank)).sort((a, b) => goesLast(a) - goesLast(b)),
   };
 }
 

@@ -3,6 +3,7 @@ import { Backoff, getLogger } from '@daos/gurt';
 import { isSameReplica, type RdbReplicaId } from '@daos/rdb';
 
 import { rebuildHoldMs } from '../membership/rebuild_hold.js';
+import { poolRetiredRanks } from '../membership/retirement.js';
 import { poolGetProps } from '../ops/props.js';
 import type { PoolService } from '../service/pool_service.js';
 import { idleReplicas } from './idle_replicas.js';
@@ -115,9 +116,11 @@ export class ReplicaUpkeep {
     const { missing } = await idleReplicas(service);
     for (const rank of missing) await this.removeOne(rank);
     if (missing.length === 0 && (await this.isReplicaExpected())) return undefined;
+    const retired = await service.read(poolRetiredRanks);
     const { add, remove } = planReplicas({
       map: service.map,
       replicas: service.serviceRanks(),
+      retired,
       self: service.host.rank,
       count: replicaCountOf(Number(prop?.value)),
       isAlive: (rank) => service.host.isMember(rank),
