@@ -134,7 +134,7 @@ export class Clients {
     });
   }
 
-  private first(): Client {
+  first(): Client {
     return this.connected.get(CLIENTS[0] ?? '')?.client as Client;
   }
 

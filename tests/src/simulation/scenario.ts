@@ -5,6 +5,7 @@ import { Clients } from './clients.js';
 import { Cluster } from './cluster.js';
 import { HEALTHY, defineFaults, endOf, faultsOf, hostAtRiskOf, mustBeMasked } from './faults.js';
 import { runRestore } from './restore/restore.js';
+import { LostRank } from './lost_rank.js';
 import { settingsOf } from './settings.js';
 
 const START_MS_MAX = 60_000;
@@ -77,6 +78,7 @@ async function run(cluster: Cluster): Promise<Clients> {
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
   await simulation.complete('the recovery', Infinity, admin.untilHealthy());
   await simulation.complete('the final check', CALLS_MS_MAX, clients.check(admin.mayHaveLostPlainData));
+  if (settings.isMixed) await new LostRank(cluster, admin, clients.first()).run();
   await simulation.complete('the destruction of the containers', CALLS_MS_MAX, clients.destroyContainers());
   await simulation.complete('the reclamation of space', Infinity, admin.untilEmpty());
   return clients;
