@@ -6,8 +6,9 @@ export class Content {
   length = 0;
   private readonly pages = new Map<number, Uint8Array>();
 
-  get storedBytes(): number {
-    return this.pages.size * PAGE_BYTES;
+  /** The ranges that may hold other bytes than zeros. */
+  storedRanges(): [offset: number, length: number][] {
+    return [...this.pages.keys()].map((number) => [number * PAGE_BYTES, PAGE_BYTES]);
   }
 
   write(offset: number, data: Uint8Array): void {

@@ -112,6 +112,11 @@ export class SimDisk {
     };
   }
 
+  /** Whether `fill` is in effect. */
+  get isFull(): boolean {
+    return this.fullHolds > 0;
+  }
+
   /** Flips one bit somewhere in a file. False when the disk holds no byte. */
   corrupt(random: Random): boolean {
     const names = this.list().filter((name) => this.inodeOf(name).length > 0);

@@ -1,5 +1,6 @@
 import type { Random } from '@daos/gurt';
 
+import { Blocks } from './blocks.js';
 import { Content } from './content.js';
 
 /** Unit that a device writes as a whole. */
@@ -17,17 +18,20 @@ export class Inode {
   /** Content that is not modelled as bytes: an immutable value that is durable when it is set. */
   attachment: unknown;
 
-  constructor(readonly isDirectory = false) {}
+  constructor(
+    readonly isDirectory = false,
+    readonly blocks = new Blocks(),
+  ) {}
 
   /** A durable copy of what programs see. */
   copy(): Inode {
-    const copy = new Inode(this.isDirectory);
+    const copy = new Inode(this.isDirectory, this.blocks.copy());
     [copy.cached, copy.durable, copy.attachment] = [this.cached.copy(), this.cached.copy(), this.attachment];
     return copy;
   }
 
   get storedBytes(): number {
-    return this.cached.storedBytes;
+    return this.blocks.bytes;
   }
 
   /** Returns the number of bytes before the end of the file. */
@@ -45,13 +49,21 @@ export class Inode {
   }
 
   write(offset: number, bytes: Uint8Array): void {
+    this.blocks.allocate(offset, bytes.length);
     this.cached.write(offset, bytes);
     this.pending.push({ kind: 'write', offset, bytes: new Uint8Array(bytes) });
   }
 
   truncate(length: number): void {
+    if (length <= this.length) this.blocks.free(length, Infinity);
     this.cached.truncate(length);
     this.pending.push({ kind: 'truncate', length });
+  }
+
+  punchHole(offset: number, length: number): void {
+    const zeros = new Uint8Array(Math.max(0, Math.min(length, this.length - offset)));
+    if (zeros.length > 0) this.write(offset, zeros);
+    this.blocks.free(offset, length);
   }
 
   /** Everything up to here; pass it to `persist`. */
@@ -98,6 +110,8 @@ export class Inode {
     }
     this.pending = [];
     this.cached = this.durable.copy();
+    // a truncation or a hole that was lost has freed nothing
+    for (const range of this.durable.storedRanges()) this.blocks.allocate(...range);
   }
 
   /** Flips a bit, on the medium and in the cache. */

@@ -45,6 +45,7 @@ export function systemError(code: keyof typeof os.errno, subject: string): NodeJ
 /**
  * The system calls of one process on a `SimDisk`, whose names are absolute paths here. They take no time, and throw errors with a `code`.
  * A file's `fsync` does not make its name durable; that of any directory makes all names durable, as a journal does.
+ * On a full disk, whatever needs a new block fails with ENOSPC, and freed blocks go to another writer. Names and empty files need none.
  */
 export class SimFileSystem {
   private readonly files = new Map<number, OpenFile>();
@@ -56,6 +57,10 @@ export class SimFileSystem {
     private readonly disk: SimDisk,
     private readonly caller: () => () => void = () => () => undefined,
   ) {}
+
+  get isFull(): boolean {
+    return this.disk.isFull;
+  }
 
   /** Makes a call as an asynchronous request: with the disk's latency, stalls and errors. See `SimDisk.perform`. */
   async request<T>(op: DiskOp, begin: () => T, end?: () => void, onFail?: () => void): Promise<T> {
@@ -110,9 +115,18 @@ export class SimFileSystem {
 
   write(fd: number, bytes: Uint8Array, position?: number | null): number {
     const file = this.fileOf(fd);
-    file.inode.write(file.flags & O_APPEND ? file.inode.length : (position ?? file.position), bytes);
+    const offset = file.flags & O_APPEND ? file.inode.length : (position ?? file.position);
+    const fitting = this.fittingBytes(file.inode, offset, bytes.length);
+    if (fitting > 0) file.inode.write(offset, bytes.subarray(0, fitting));
+    if (fitting < bytes.length) throw systemError('ENOSPC', 'no space left on device, write');
     if (typeof position !== 'number') file.position += bytes.length;
     return bytes.length;
+  }
+
+  /** As `fallocate` with `FALLOC_FL_KEEP_SIZE`. */
+  allocate(inode: Inode, offset: number, length: number): void {
+    if (this.fittingBytes(inode, offset, length) < length) throw systemError('ENOSPC', 'no space left on device, fallocate');
+    inode.blocks.allocate(offset, length);
   }
 
   /** With `O_DSYNC` the bytes are durable when it resolves, and a power loss before that can tear them. */
@@ -208,6 +222,10 @@ export class SimFileSystem {
     for (const name of [...this.below(path).reverse(), resolve('/', path)]) this.disk.directory.change([{ name, inode: undefined }]);
   }
 
+  private fittingBytes(inode: Inode, offset: number, length: number): number {
+    return this.isFull ? inode.blocks.ownedBytes(offset, length) : length;
+  }
+
   private below(path: string): string[] {
     const prefix = resolve('/', path).replace(/\/?$/, '/');
     return this.disk.directory.names().filter((name) => name.startsWith(prefix));
@@ -216,6 +234,7 @@ export class SimFileSystem {
   private add(path: string, inode: Inode): Inode {
     this.checkParent(path);
     if (this.find(path)) throw systemError('EEXIST', path);
+    if (inode.isDirectory && this.isFull) throw systemError('ENOSPC', path);
     this.disk.directory.change([{ name: resolve('/', path), inode }]);
     return inode;
   }

@@ -23,7 +23,7 @@ function syncCalls(files: SimFileSystem) {
     statSync,
     lstatSync: statSync,
     fstatSync: (fd: number) => files.stat(files.inodeOf(fd)),
-    statfsSync: (path: string) => files.existing(path) && STATFS,
+    statfsSync: (path: string) => files.existing(path) && (files.isFull ? { ...STATFS, bfree: 0, bavail: 0 } : STATFS),
     existsSync: (path: string) => files.find(path) !== undefined,
     openSync: (path: string, flags?: string | number) => files.open(path, flags),
     closeSync: (fd: number) => files.close(fd),
@@ -127,10 +127,8 @@ export function addonFileCalls(files: SimFileSystem): object {
     const left = [...buffers];
     offsets.forEach((offset, run) => files.write(fd, Buffer.concat(left.splice(0, counts[run])), offset));
   };
-  const punch = (fd: number, offset: number, length: number): number =>
-    files.write(fd, new Uint8Array(Math.max(0, Math.min(length, files.inodeOf(fd).length - offset))), offset);
   return {
-    ...{ allocate: done, startWriteback: done, makeDirect: () => 0, writeInPlace: () => true, remainder: () => 0 },
+    ...{ startWriteback: done, makeDirect: () => 0, writeInPlace: () => true, remainder: () => 0 },
     dropCache: (fd: number) => {
       files.inodeOf(fd).dropCache();
       return 0;
@@ -140,7 +138,9 @@ export function addonFileCalls(files: SimFileSystem): object {
     read: (fd: number, offset: number, into: Uint8Array) => files.request('read', () => files.read(fd, into, offset)),
     // Every other page is not in the page cache.
     readNow: (fd: number, offset: number, into: Uint8Array) => (offset & STATFS.bsize ? -1 : files.read(fd, into, offset)),
-    punchHole: (fd: number, offset: number, length: number) => files.request('write', () => punch(fd, offset, length)),
+    allocate: (fd: number, offset: number, length: number) =>
+      files.request('write', () => files.allocate(files.inodeOf(fd), offset, length)),
+    punchHole: (fd: number, offset: number, length: number) => files.request('write', () => files.inodeOf(fd).punchHole(offset, length)),
     write: async (fd: number, offsets: number[], counts: number[], buffers: Uint8Array[], isSynced: boolean) => {
       await files.request('write', () => writeRuns(fd, offsets, counts, buffers));
       if (isSynced) await files.sync(fd);

@@ -1,10 +1,11 @@
-// The part of the package `lmdb` that DAOS uses, on a simulated disk. A transaction is atomic and durable; pages are not modelled.
+// The part of the package `lmdb` that DAOS uses, on a simulated disk. A transaction is atomic and durable; pages are only counted.
 import type { Inode } from '../disk/inode.js';
 import type { SimFileSystem } from './file_system.js';
 
 const ABORT = Symbol('ABORT');
 const PAGE_BYTES = 4096;
 const NODE_BYTES = 10;
+const HEADER_PAGES = 2;
 /** How `lmdbFileState` recognizes a file. */
 const HEADER = Buffer.from(`${'00'.repeat(24)}dec0efbe`, 'hex');
 const keySpace = Buffer.alloc(PAGE_BYTES);
@@ -45,6 +46,7 @@ export function lmdbModule(files: SimFileSystem): object {
     const inode = files.inodeOf(fd);
     files.close(fd);
     if (inode.length === 0) {
+      files.allocate(inode, 0, HEADER_PAGES * PAGE_BYTES);
       inode.write(0, HEADER);
       inode.persist(inode.mark());
     }
@@ -86,7 +88,7 @@ class Environment {
     const changed = (this.changed = new Map());
     try {
       const result = action();
-      if (result !== ABORT) this.inode.attachment = new Map([...this.committed, ...changed]);
+      if (result !== ABORT) this.commit(changed);
       return result;
     } finally {
       this.changed = undefined;
@@ -101,6 +103,18 @@ class Environment {
     const committed = this.batches.then(() => this.files.request('fsync', () => true, commit));
     this.batches = committed.catch(() => undefined);
     return committed.then(() => this.files.idle()).then(() => true);
+  }
+
+  /** The file never shrinks, and has to hold the changed tables beside their former versions: the worst case of copy-on-write. */
+  private commit(changed: Tables): void {
+    const { inode, committed } = this;
+    const bytes = PAGE_BYTES * [...committed.values(), ...changed.values()].reduce((sum, rows) => sum + pagesOf(rows), HEADER_PAGES);
+    if (bytes > inode.length) {
+      this.files.allocate(inode, inode.length, bytes - inode.length);
+      inode.truncate(bytes);
+      inode.persist(inode.mark());
+    }
+    inode.attachment = new Map([...committed, ...changed]);
   }
 }
 
@@ -171,8 +185,7 @@ class Store {
 
   getStats(): object {
     const rows = this.environment.rows(this.table);
-    const bytes = rows.reduce((sum, { key, value }) => sum + NODE_BYTES + key.length + value.length, 0);
-    const treeLeafPageCount = Math.ceil(bytes / PAGE_BYTES);
+    const treeLeafPageCount = pagesOf(rows);
     return { pageSize: PAGE_BYTES, entryCount: rows.length, treeBranchPageCount: 0, treeLeafPageCount, overflowPages: 0 };
   }
 
@@ -225,6 +238,10 @@ class Store {
       value: encoding === 'string' ? value.toString() : Buffer.from(value),
     };
   }
+}
+
+function pagesOf(rows: readonly Row[]): number {
+  return Math.ceil(rows.reduce((sum, { key, value }) => sum + NODE_BYTES + key.length + value.length, 0) / PAGE_BYTES);
 }
 
 function encodeValue(value: Value): Buffer {

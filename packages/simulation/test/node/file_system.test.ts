@@ -57,6 +57,26 @@ it.each(seedsOf('node/file_system', 5))('random calls succeed and fail as on a r
   expect(successes).toBeGreaterThan(100);
 });
 
+it('a full disk accepts only writes to blocks that a file owns, also after a power loss', async () => {
+  const { simulation, host, files, simulated } = hostOf(1);
+  const fd = files.open('/file', 'w');
+  const write = (block: number) => () => files.write(fd, Buffer.alloc(4096, 1), 4096 * block);
+  files.write(fd, Buffer.alloc(4096), 0);
+  files.allocate(files.inodeOf(fd), 2 * 4096, 3 * 4096);
+  await simulation.complete('the flush', 1000, files.sync(files.open('/')));
+  const free = host.disk.fill();
+  host.disk.crash();
+  for (const block of [0, 2, 3]) expect(write(block)).not.toThrow();
+  expect(simulated.fstatSync(fd)).toMatchObject({ size: 4 * 4096, blocks: 32 });
+  expect(simulated.statfsSync('/').bavail).toBe(0);
+  files.inodeOf(fd).punchHole(0, 4096);
+  simulated.ftruncateSync(fd, 3 * 4096);
+  const refused = [...[0, 1, 3, 4].map(write), () => files.mkdir('/dir'), () => files.allocate(files.inodeOf(fd), 0, 1 << 20)];
+  for (const call of refused) expect(call).toThrow('ENOSPC');
+  free();
+  for (const call of refused) expect(call).not.toThrow();
+});
+
 it('a power loss keeps a write with O_DSYNC, and can lose a plain write and a name that was not flushed', async () => {
   const outcomes = new Set<string>();
   for (let seed = 1; seed <= 30; seed++) {

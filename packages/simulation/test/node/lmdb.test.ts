@@ -49,3 +49,15 @@ it.each(seedsOf('node/lmdb', 3))('the simulated lmdb answers as the real one doe
   }
   await stores[0]!.close();
 });
+
+it('on a full disk, a store grows into its reserved blocks, and a transaction that needs more changes nothing', () => {
+  const { disk } = new Simulation({ seed: 1 }).process('host', () => {});
+  const files = new SimFileSystem(disk);
+  const store: Store = (lmdbModule(files) as typeof Lmdb).open('/db', OPTIONS);
+  const key = Buffer.from('key');
+  files.allocate(files.existing('/db'), 0, 65_536);
+  disk.fill();
+  store.putSync(key, Buffer.alloc(20_000));
+  expect(() => store.putSync(key, Buffer.alloc(50_000))).toThrow('ENOSPC');
+  expect(store.get(key)).toHaveLength(20_000);
+});
