@@ -30,10 +30,11 @@ const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
 /** The errors that a fault explains. Any other fails the seed. */
 const EXCUSED =
   /did not succeed within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD|CANCELED)\b|^DfsError: (EIO|ETIMEDOUT)/;
+const NO_SPACE = /DER_NOSPACE\b|^DfsError: ENOSPC/;
 const EXCUSED_BY_THEME: Partial<Record<Theme, RegExp>> = {
   ioErrors: /DER_NVME_IO\b/,
   deadDisk: /DER_NVME_IO\b/,
-  fullPool: /DER_NOSPACE\b|^DfsError: ENOSPC/,
+  fullPool: NO_SPACE,
 };
 /** Without redundancy, a commit can lose every target that could tell its outcome. */
 const WRITERS_LOST = 'no target that the transaction writes to is in service; it may have been committed anyway';
@@ -208,7 +209,8 @@ export class Clients {
   }
 }
 
-function isExplained(error: string, { isMixed, theme }: Settings): boolean {
+export function isExplained(error: string, { isMixed, theme, fullDisks }: Settings): boolean {
+  if (fullDisks && NO_SPACE.test(error)) return true;
   return EXCUSED.test(error) || (isMixed && error.endsWith(WRITERS_LOST)) || (theme && EXCUSED_BY_THEME[theme]?.test(error)) === true;
 }
 

@@ -40,6 +40,11 @@ const CUSTOMS = ['kill', 'stop', 'brokenLink', 'blockedPort', 'isolation', 'excl
 const IO_ERROR_RATE = 0.03;
 /** The themes that stretch a fault, to between this and twice as long. */
 const LONG_MS = { minutes: 450_000, hours: 3_600_000 };
+/** Longer than a call's default timeout. */
+const HANG_MS = 65_000;
+const RESTART_MS_MAX = 3000;
+/** The faults with which a server has to keep serving reads. */
+const HARMLESS = ['slow', 'clockJump', 'extend', 'fullPool', 'fullDisk'];
 
 /** The faults of a seed. `secondsMax` bounds how long each lasts; by default a few seeds get faults of minutes. */
 export function faultsOf(seed: number, secondsMax?: number): Fault[] {
@@ -73,12 +78,52 @@ export function faultsOf(seed: number, secondsMax?: number): Fault[] {
   };
   const after = (times: number): Pick<Fault, 'after'> => ({ after: { moment: HEALTHY, count: times } });
   const ofServers = generateFaults(seed, plan).map((fault, i) => (i === 0 ? themed(fault) : lasting(fault)));
+  const rounds = settings.overlaps ? 1 : count;
   return [
     ...ofServers.map((fault, i) => ({ ...fault, ...after(settings.overlaps ? 1 : i + 1) })),
     ...[...generateFaults(seed + 1, ofClients), ...generateFaults(seed + 2, ofVisitor), ...generateFaults(seed + 3, ofClocks)].map(
       (fault) => ({ ...fault, ...after(1) }),
     ),
+    ...fullDisksOf(seed, settings, ofServers.slice(rounds - 1)).map((fault) => ({ ...fault, ...after(rounds) })),
+    ...hangsOf(seed, settings, secondsMax === undefined ? HANG_MS : plan.forMsMax).map((fault) => ({ ...fault, ...after(rounds + 1) })),
   ];
+}
+
+/** Disks fill up before or during the `others`, and then their servers restart. */
+function fullDisksOf(seed: number, settings: Settings, others: readonly Fault[]): Fault[] {
+  if (!settings.fullDisks) return [];
+  const random = seededRandom(seed ^ 0xd15c);
+  const [one, endMs] = [random.below(settings.ranks), Math.max(...others.map(endOf))];
+  const fullAt = Math.floor(endMs * random.next() ** 4);
+  const at = fullAt + 1 + random.below(endMs - fullAt);
+  const processes = serverNames(settings).filter((_, rank) => settings.fullDisks === 'all' || rank === one);
+  const restarted = random.below(2) === 0 ? processes : [processes[one % processes.length] ?? ''];
+  const [name, forMs] = [['kill', 'stop'][random.below(3)], 1 + random.below(RESTART_MS_MAX)];
+  return [
+    ...processes.map((process): Fault => ({ at: fullAt, kind: 'custom', args: { name: 'fullDisk', process, forMs: endMs - fullAt } })),
+    ...restarted.map((process): Fault =>
+      name ? { at, kind: 'custom', args: { name, process, forMs } } : { at, kind: 'crash', args: { process, forMs } },
+    ),
+  ];
+}
+
+function hangsOf(seed: number, settings: Settings, forMs: number): Fault[] {
+  const random = seededRandom(seed ^ 0x4a96);
+  const left = serverNames(settings).slice(0, settings.ranks);
+  return Array.from({ length: settings.hangs ? settings.serviceReplicas >> 1 : 0 }, () => {
+    const [process = ''] = left.splice(random.below(left.length), 1);
+    return { at: 0, kind: 'stall', args: { process, forMs } };
+  });
+}
+
+/** The servers that count as failed during a fault. A broken link is one failure. */
+export function failedServersOf(fault: Fault, settings: Settings): readonly string[] {
+  const [{ args }, servers] = [fault, serverNames(settings)];
+  if (HARMLESS.includes(nameOf(fault))) return [];
+  if ('process' in args) return servers.filter((name) => name === args.process);
+  if ('processes' in args) return args.processes;
+  if ('side' in args) return args.side;
+  return 'from' in args ? [args.from] : servers;
 }
 
 /** In a pool with a container without redundancy, or during another fault, an exclusion may be refused. */
@@ -86,9 +131,9 @@ function isGray(fault: Fault, { overlaps, isMixed }: Settings): boolean {
   return !overlaps && !isMixed && GRAY.includes(nameOf(fault));
 }
 
-/** Whether writes have to succeed before the fault ends. */
-export function mustBeMasked(fault: Fault, settings: Settings): boolean {
-  return isGray(fault, settings) && endOf(fault) - fault.at >= GRAY_MS;
+/** Whether writes have to succeed before the fault ends. `round` has the faults that wait for the same moment. */
+export function mustBeMasked(fault: Fault, round: readonly Fault[], settings: Settings): boolean {
+  return isGray(fault, settings) && endOf(fault) - fault.at >= GRAY_MS && !round.map(nameOf).includes('fullDisk');
 }
 
 /** The host whose device a fault may make faulty: by errors, or by an I/O that takes two minutes. */

@@ -18,4 +18,12 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
   reports: { file: 'pool/dist/src/ds/faults/failure_watch.js', from: 'links: this.lastingLinks(reports, nowMs)', to: 'links: []' },
   /** Storage that has gone back in time is trusted. */
   rollback: { file: 'rdb/dist/src/history/storage_history.js', from: 'return witnessed > ', to: 'return false && witnessed > ' },
+  /** Storing a pool map needs a new block. */
+  reserve: {
+    file: 'native/dist/src/files/reserved_file.js',
+    from: 'await open(path, OVERWRITE,',
+    to: 'await open(path, OVERWRITE | constants.O_TRUNC,',
+  },
+  /** A client waits for a silent rank instead of asking another. */
+  hedging: { file: 'common/dist/src/hedged.js', from: 'HEDGE_AFTER_MS = 200', to: 'HEDGE_AFTER_MS = 2e5' },
 };

@@ -6,6 +6,8 @@ import { Cluster } from './cluster.js';
 import { HEALTHY, defineFaults, endOf, faultsOf, hostAtRiskOf, mustBeMasked } from './faults.js';
 import { runRestore } from './restore/restore.js';
 import { LostRank } from './lost_rank.js';
+import { FullDisks } from './full_disks.js';
+import { Newcomers } from './newcomers.js';
 import { settingsOf } from './settings.js';
 
 const START_MS_MAX = 60_000;
@@ -56,24 +58,31 @@ export function restoreScenario(program: SimProgram, { onLog, onReport }: System
 async function run(cluster: Cluster): Promise<Clients> {
   const { simulation, settings } = cluster;
   const [admin, clients] = [new Administrator(cluster), new Clients(cluster)];
+  const fullDisks = new FullDisks(cluster, admin);
   cluster.log(JSON.stringify(settings));
   defineFaults(cluster, admin, (forMs) => clients.fillPool(forMs));
   await simulation.complete('the creation of the pool', START_MS_MAX, admin.createPool());
   await simulation.complete('the start of the clients', START_MS_MAX, clients.start());
+  const newcomers = settings.hasNewcomers ? new Newcomers(cluster) : undefined;
+  if (newcomers) await simulation.complete('the first program', START_MS_MAX, newcomers.prepare());
   await simulation.runAsync(simulation.nowMs + CALM_MS);
   for (let count = 1; count <= Math.max(0, ...simulation.faults.map(({ after }) => after?.count ?? 0)); count++) {
     const faults = simulation.faults.filter(({ after }) => after?.count === count);
+    const health = newcomers && (await simulation.complete('the health report', CALLS_MS_MAX, admin.query())).health;
+    const starts = newcomers?.startDuring(faults, health).catch((error: unknown) => simulation.fail(error));
     for (const fault of faults) {
       simulation.after(fault.at, () => cluster.log(`FAULT ${fault.kind} ${JSON.stringify(fault.args)}`));
       const atRisk = hostAtRiskOf(fault);
       if (atRisk) admin.suspectDisks.add(simulation.processNamed(atRisk).id);
-      if (mustBeMasked(fault, settings)) simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2));
+      if (mustBeMasked(fault, faults, settings)) simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2));
       for (const ms of [fault.at, endOf(fault)]) clients.burstAt(simulation.nowMs + ms);
     }
     simulation.reach(HEALTHY);
     await simulation.runAsync(simulation.nowMs + Math.max(0, ...faults.map(endOf)) + 1);
     cluster.log('the faults have ended');
+    if (newcomers) await simulation.complete('the check of full disks', 2 * CALLS_MS_MAX, fullDisks.checkAndFree(newcomers));
     await simulation.complete('the recovery', Infinity, admin.untilHealthy());
+    if (starts) await simulation.complete('a new program', CALLS_MS_MAX, starts);
   }
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
   await simulation.complete('the recovery', Infinity, admin.untilHealthy());

@@ -32,6 +32,12 @@ export interface Settings {
   readonly locks: boolean;
   /** Whether the administrator stops the first rebuild that is seen during a recovery, and starts it again. */
   readonly stopsRebuilds: boolean;
+  /** The servers whose disks are full during the last faults. */
+  readonly fullDisks: 'one' | 'all' | undefined;
+  /** Whether, after the other faults, as many engines hang as the pool service tolerates. */
+  readonly hangs: boolean;
+  /** Whether programs start during the faults. */
+  readonly hasNewcomers: boolean;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -55,7 +61,7 @@ export function settingsOf(seed: number): Settings {
   };
   const dataBytes = (bytes: number): number => (theme === 'fullPool' ? SMALL_DATA_BYTES : bytes);
   return {
-    ...{ ranks, theme, ...extras },
+    ...{ ranks, theme, ...extras, ...additionsOf(seed, ranks) },
     hasSpare: pick(false, false, true),
     targets: pick(1, 1, 2),
     serviceReplicas: ranks === 5 ? pick(3, 5) : 3,
@@ -77,6 +83,14 @@ function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuil
     timestamps: random.below(3) === 0 ? 16 : 1024,
     workloads: random.below(4) === 0 ? WORKLOADS : WORKLOADS.filter(() => random.below(2) === 0),
   };
+}
+
+function additionsOf(seed: number, ranks: number): Pick<Settings, 'fullDisks' | 'hangs' | 'hasNewcomers'> {
+  const random = seededRandom(seed ^ 0x70d0);
+  const fullDisks = (['one', 'all'] as const)[random.below(12)];
+  // only five ranks can tolerate two failures
+  const hangs = random.below(ranks === 5 ? 5 : 40) === 0;
+  return { fullDisks, hangs, hasNewcomers: fullDisks !== undefined || hangs || random.below(2) === 0 };
 }
 
 export function serverNames({ ranks, hasSpare }: Settings): string[] {

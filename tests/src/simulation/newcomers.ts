@@ -1,0 +1,110 @@
+import type { Pool, daosInit } from '@daos/client';
+import type { PoolHealth } from '@daos/proto/mgmt/pool';
+import { InvariantError, type Fault, type SimThread } from '@daos/simulation';
+
+import { isExplained } from './clients.js';
+import type { Cluster } from './cluster.js';
+import { endOf, failedServersOf } from './faults.js';
+import { stamp, stampOf } from './workloads/workload.js';
+
+const LABEL = 'archive';
+/** That of the command `daos`. The other calls have the library's default. */
+const CONNECT_TIMEOUT_MS = 20_000;
+/** By redundancy factor. */
+const CLASSES = { 1: ['RP_2GX', 'EC_2P1G1'], 2: ['RP_3GX', 'EC_2P2G1'] };
+/** In the index, and larger than a stripe. */
+const VALUE_BYTES = [8, 8, 20_000];
+
+/** Programs that start during faults, on a host that has none: each attaches, connects, opens a container and reads. */
+export class Newcomers {
+  private readonly thread: SimThread;
+  private readonly factor: keyof typeof CLASSES;
+
+  constructor(private readonly cluster: Cluster) {
+    this.thread = cluster.launch(cluster.simulation.process('newcomer', () => undefined)).main;
+    this.factor = cluster.settings.serviceReplicas === 5 ? 2 : 1;
+  }
+
+  /** Stores what the programs read, with as much redundancy as the pool service has. */
+  prepare(): Promise<void> {
+    return this.connected(async (pool) => {
+      await pool.contCreate({ label: LABEL, props: { rd_fac: `${this.factor}`, ec_cell_sz: '4KiB' } });
+      const container = await pool.contOpen(LABEL, { mode: 'rw' });
+      for (const name of CLASSES[this.factor]) {
+        const kv = await container.kv(name, { class: name });
+        for (const [i, bytes] of VALUE_BYTES.entries()) await kv.put(`key ${i}`, stamp(i + 1, bytes));
+      }
+    });
+  }
+
+  /**
+   * Starts a program during each fault of the servers; the faults' times count from now. A program may fail only if more servers have
+   * failed by then than `health`, the report from before the faults, tolerates. One that is back still counts: it may await its rebuild.
+   */
+  async startDuring(faults: readonly Fault[], health: PoolHealth | undefined): Promise<void> {
+    const { simulation, settings } = this.cluster;
+    const [beginMs, tolerated] = [simulation.nowMs, toleranceOf(health)];
+    const judge = (error: unknown): void => {
+      if (error instanceof InvariantError) throw error;
+      const struck = faults.filter(({ at }) => beginMs + at <= simulation.nowMs);
+      const failed = new Set(struck.flatMap((fault) => failedServersOf(fault, settings)));
+      const text = `a new program has failed beside ${failed.size} failures, with ${tolerated} tolerated: ${String(error)}`;
+      if (failed.size <= tolerated || !isExplained(String(error), settings)) throw new InvariantError(text);
+      this.cluster.log(text);
+    };
+    const start = async (fault: Fault): Promise<void> => {
+      // mostly before the failure is detected
+      await this.thread.sleep(fault.at + (endOf(fault) - fault.at) * this.thread.host.process.random.next() ** 3);
+      await this.start().catch(judge);
+    };
+    await Promise.all(faults.filter((fault) => failedServersOf(fault, settings).length > 0).map(start));
+  }
+
+  /** Runs one program. */
+  start(): Promise<void> {
+    const { simulation } = this.cluster;
+    const startMs = simulation.nowMs;
+    const log = (step: string): void => this.cluster.log(`newcomer has ${step} after ${Math.round(simulation.nowMs - startMs)} ms`);
+    return this.connected(async (pool) => {
+      log('connected');
+      const container = await pool.contOpen(LABEL, { mode: 'ro' });
+      for (const name of CLASSES[this.factor]) {
+        const kv = await container.kv(name, { class: name });
+        for (const i of VALUE_BYTES.keys()) {
+          const found = stampOf(await kv.get(`key ${i}`));
+          if (found !== i + 1) throw new InvariantError(`a new program has read ${found} instead of ${i + 1} from ${name}`);
+        }
+      }
+      log('read');
+    });
+  }
+
+  /** Unlike a read, this does not pass over a target in service that fails. */
+  readAllShards(): Promise<void> {
+    return this.connected(async (pool) => {
+      const container = await pool.contOpen(LABEL, { mode: 'ro' });
+      for (const name of CLASSES[this.factor]) {
+        const { oid } = await container.kv(name, { class: name });
+        await container.objOpen(oid, { mode: 'ro' }).verify(undefined);
+      }
+    });
+  }
+
+  private connected(work: (pool: Pool) => Promise<void>): Promise<void> {
+    return this.thread.run(async () => {
+      const daos = await this.thread.require<{ daosInit: typeof daosInit }>('@daos/client').daosInit({ agentDir: '/run' });
+      try {
+        await work(await daos.poolConnect('tank', { timeoutMs: CONNECT_TIMEOUT_MS }));
+      } finally {
+        // a close gives up after 15 s, which an election may exceed
+        await daos.close().catch((error: unknown) => this.cluster.log(`newcomer ${String(error)}`));
+      }
+    });
+  }
+}
+
+function toleranceOf(health: PoolHealth | undefined): number {
+  const container = health?.containers.find(({ name }) => name === LABEL);
+  if (!health || !container) throw new InvariantError(`the health report lacks the container ${LABEL}`);
+  return Math.min(container.failures, health.serviceFailures, health.managementFailures ?? Infinity);
+}
