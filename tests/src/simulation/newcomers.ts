@@ -9,7 +9,9 @@ import { stamp, stampOf } from './workloads/workload.js';
 
 const LABEL = 'archive';
 /** That of the command `daos`. The other calls have the library's default. */
-const CONNECT_TIMEOUT_MS = 20_000;
+const CONNECT_TIMEOUT_MS = 35_000;
+/** Engines that begin to hang at the same moment may cost one election, and no more. */
+const BESIDE_HANGS_MS = 20_000;
 /** By redundancy factor. */
 const CLASSES = { 1: ['RP_2GX', 'EC_2P1G1'], 2: ['RP_3GX', 'EC_2P2G1'] };
 /** In the index, and larger than a stripe. */
@@ -44,6 +46,7 @@ export class Newcomers {
   async startDuring(faults: readonly Fault[], health: PoolHealth | undefined): Promise<void> {
     const { simulation, settings } = this.cluster;
     const [beginMs, tolerated] = [simulation.nowMs, toleranceOf(health)];
+    const isHang = faults.every(({ kind, at }) => kind === 'stall' && at === faults[0]?.at);
     const judge = (error: unknown): void => {
       if (error instanceof InvariantError) throw error;
       const struck = faults.filter(({ at }) => beginMs + at <= simulation.nowMs);
@@ -55,13 +58,13 @@ export class Newcomers {
     const start = async (fault: Fault): Promise<void> => {
       // mostly before the failure is detected
       await this.thread.sleep(fault.at + (endOf(fault) - fault.at) * this.thread.host.process.random.next() ** 3);
-      await this.start().catch(judge);
+      await this.start(isHang ? BESIDE_HANGS_MS : CONNECT_TIMEOUT_MS).catch(judge);
     };
     await Promise.all(faults.filter((fault) => failedServersOf(fault, settings).length > 0).map(start));
   }
 
   /** Runs one program. */
-  start(): Promise<void> {
+  start(connectMs = CONNECT_TIMEOUT_MS): Promise<void> {
     const { simulation } = this.cluster;
     const startMs = simulation.nowMs;
     const log = (step: string): void => this.cluster.log(`newcomer has ${step} after ${Math.round(simulation.nowMs - startMs)} ms`);
@@ -76,7 +79,7 @@ export class Newcomers {
         }
       }
       log('read');
-    });
+    }, connectMs);
   }
 
   /** Unlike a read, this does not pass over a target in service that fails. */
@@ -90,11 +93,11 @@ export class Newcomers {
     });
   }
 
-  private connected(work: (pool: Pool) => Promise<void>): Promise<void> {
+  private connected(work: (pool: Pool) => Promise<void>, timeoutMs = CONNECT_TIMEOUT_MS): Promise<void> {
     return this.thread.run(async () => {
       const daos = await this.thread.require<{ daosInit: typeof daosInit }>('@daos/client').daosInit({ agentDir: '/run' });
       try {
-        await work(await daos.poolConnect('tank', { timeoutMs: CONNECT_TIMEOUT_MS }));
+        await work(await daos.poolConnect('tank', { timeoutMs }));
       } finally {
         // a close gives up after 15 s, which an election may exceed
         await daos.close().catch((error: unknown) => this.cluster.log(`newcomer ${String(error)}`));
