@@ -1,5 +1,7 @@
 import { isIPv4 } from 'node:net';
 
+import { UNKNOWN_HOST } from '@daos/common/internal';
+
 import { renewFabricSecret } from './fabric_secret.js';
 import type { Member } from './member.js';
 import { hostOfAddress, isLocalAddress } from './own_address.js';
@@ -8,11 +10,6 @@ import { SystemOp, type SystemChange, type SystemState } from './system_state.js
 
 /** `mgmt_svc_replicas` of the last leader. */
 const ATTR_REPLICAS = 'mgmt.replicas';
-/**
- * Stands for a host that is not known: the kernel refuses a TCP connection to it without sending a packet. A rank without any address would
- * be missing from the group map, which means that it is excluded.
- */
-const UNKNOWN_HOST = '255.255.255.255';
 /** Of a control address or a fabric URI. */
 const HOST_RE = /[^/]+(?=:\d+$)/;
 
@@ -68,7 +65,7 @@ function withoutAddresses({ address, fabricUri, state }: Member): Partial<Member
   };
 }
 
-/** The port stays: it tells the engines of a host apart when their storage is replaced. */
+/** A rank without any address would count as excluded. The port tells the engines of a host apart when their storage is replaced. */
 function forgetHost(address: string): string {
   return address.replace(HOST_RE, UNKNOWN_HOST);
 }

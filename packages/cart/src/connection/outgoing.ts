@@ -1,6 +1,7 @@
-import { connect, type Socket } from 'node:net';
+import { Socket, connect } from 'node:net';
 
 import { DaosError } from '@daos/common';
+import { UNKNOWN_HOST } from '@daos/common/internal';
 
 import { isLocalHost, unixName, type Address } from './address.js';
 import type { Call } from '../call/call.js';
@@ -165,7 +166,9 @@ export class Outgoing implements Ticking {
       this.close(new DaosError('UNREACH', `no connection to ${host}:${port} within ${CONNECT_TIMEOUT_MS} ms`));
     });
     const { identity } = this.side;
-    if (identity) this.await(identity.connect(this.address), 'secureConnect', undefined);
+    if (host === UNKNOWN_HOST)
+      this.await(new Socket().destroy(new Error('the rank has not joined since its system was moved')), 'connect', undefined);
+    else if (identity) this.await(identity.connect(this.address), 'secureConnect', undefined);
     else this.dial(isLocalHost(host) ? unixName(this.address) : undefined);
   }
 

@@ -1,10 +1,11 @@
 import { isIPv4 } from 'node:net';
 
 import type { ChannelOptions, Client, ServiceError, connectivityState } from '@grpc/grpc-js';
+import { UNKNOWN_HOST } from '@daos/common/internal';
 import { Reloading } from '@daos/gurt';
 import type { UnaryMethod } from '@daos/proto';
 
-import { ClientFault, faultConnectTimeout, faultInvalidCertificate } from '../client_faults.js';
+import { ClientFault, faultConnectTimeout, faultInvalidCertificate, faultNoRoute } from '../client_faults.js';
 import { isFault } from '../fault.js';
 import { DAOS_VERSION } from '../version.js';
 import { decodeWireError } from '../wire_error.js';
@@ -65,6 +66,7 @@ export class GrpcTransport implements RpcTransport {
   async call<Req, Resp>(address: string, method: UnaryMethod<Req, Resp>, request: Req, options: CallOptions): Promise<Resp> {
     const { signal } = options;
     signal?.throwIfAborted();
+    if (address.startsWith(`${UNKNOWN_HOST}:`)) throw faultNoRoute(address);
     const grpc = await loadGrpc();
     const deadline = Date.now() + Math.min(Math.max(1, Math.ceil(options.timeoutMs)), TIMEOUT_MS_MAX);
     try {
