@@ -49,7 +49,7 @@ export const RESTORE_PLAN_FIELDS = {
       rank: f.u32,
       /** The member of a redundancy group with the highest one is the source of the others. */
       moment: f.u64,
-      /** Its shards under this map lack no modification up to this epoch. */
+      /** Its shards under this map lack no modification before this epoch. */
       completeUntil: f.u64,
     }),
   ),

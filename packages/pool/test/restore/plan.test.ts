@@ -63,6 +63,8 @@ describe('the plan of a restore', () => {
 
   it('does not count on an image from before a rebuild, or of a rank that was being filled', () => {
     expect(torn(surveyOf([old(100), current(300, knowing(REBUILT))], REBUILT), 50)).toEqual([0]);
+    // Such images may have no trace of the container at all.
+    expect(torn(surveyOf([old(100), old(200), current(300, knowing(REBUILT))], REBUILT), 0)).toEqual([0, 1, 2]);
     const filling = surveyOf([old(100), old(200, { isFilling: true, mapVersion: 0 }), current(300)]);
     expect(momentsOf(filling)).toEqual([at(100), 0n, EPOCH_MAX]);
   });

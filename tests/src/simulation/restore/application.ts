@@ -84,15 +84,17 @@ export class Application {
     return this.thread.run(async () => {
       let unhealthy = 0;
       for (const { ledger, container, isIdle } of this.opened) {
-        const { label, redundancy } = ledger.kind;
+        const { label, redundancy, className } = ledger.kind;
         if (await this.isHealthy(label)) {
           // Every group has a member outside the oldest ranks.
           const reached = progress.map((rank) => rank.get(ledger) ?? 0).sort((a, b) => a - b);
           await ledger.checkWhole(container, reached[hasMapChanged ? 0 : redundancy] ?? 0);
           await (await container.kvCreate()).put('key', 'value');
         } else {
+          // The encoding of partial stripes is a modification too.
+          const isModified = !isIdle || className.startsWith('EC');
           // The pool excludes a few old ranks by itself, at the cost of the containers without redundancy.
-          const mayBeTorn = hasMapChanged || (behind > redundancy && (!isIdle || redundancy === 0));
+          const mayBeTorn = hasMapChanged || (behind > redundancy && (isModified || redundancy === 0));
           if (!mayBeTorn) throw new InvariantError(`container ${label} is unhealthy, although it has a complete copy`);
           await ledger.checkSalvage(await pool.contOpen(label, { mode: 'rw', force: true }));
           unhealthy++;

@@ -17,8 +17,8 @@ const KEYS = 8;
 const CELLS = 8;
 const CELL_BYTES = 4096;
 const SLOTS = Array.from({ length: KEYS + CELLS }, (_, slot) => slot);
-/** What cannot be reconciled fails with one of these. */
-const LOSS = /DER_(DATA_LOSS|CSUM)\b/;
+/** What cannot be reconciled fails with one of these. A name may outlive its object. */
+const LOSS = /DER_(DATA_LOSS|CSUM|NONEXIST)\b/;
 
 /** A container that one client modifies step by step, with every state that it has had. */
 export class Ledger {

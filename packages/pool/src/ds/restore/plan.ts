@@ -108,7 +108,7 @@ export function tornContainers(plan: RestorePlan, states: readonly ContainerStat
   const byUuid = new Map(results.map((result) => [result.uuid, result]));
   const isTorn = (container: ContainerState): boolean => {
     const { lastModified = 0n, lostObjects = 0 } = byUuid.get(container.uuid) ?? {};
-    const deadRanks = plan.ranks.filter(({ completeUntil }) => completeUntil < lastModified).map(({ rank }) => rank);
+    const deadRanks = plan.ranks.filter(({ completeUntil }) => completeUntil <= lastModified).map(({ rank }) => rank);
     return lostObjects > 0 || containerTolerance({ map, deadRanks }, container) < 0;
   };
   return states.filter(isTorn).map(({ uuid }) => uuid);
