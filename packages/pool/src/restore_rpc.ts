@@ -8,11 +8,12 @@ const image = {
   isVerified: f.bool,
   isRolledBack: f.bool,
   isFenced: f.bool,
-  /** When the storage last served the pool. */
-  servedUntil: f.u64,
   witnessed: marks,
   mapVersion: f.u32,
-  /** `placementOf` its pool map. */
+  /** When the storage last served the pool, and the version of its map then. */
+  servedUntil: f.u64,
+  servedVersion: f.u32,
+  /** `placementOf` that map. */
   placement: f.u32,
   /** In that map, data is being copied to it. */
   isFilling: f.bool,
@@ -69,12 +70,12 @@ export const POOL_RESTORE_BEGIN = defineRpc({
 /** Fences a rank, and destroys its service replica. */
 export const POOL_RESTORE_FENCE = defineRpc({ ...pool, name: 'POOL_RESTORE_FENCE', index: 110, request: { pool: f.uuid }, reply: {} });
 
-/** Lifts the fence. With `isReconciled`, the rank's storage is current from then on. */
+/** Lifts the fence. The rank's storage is current from then on; if it is excluded, a reintegration refills it as usual. */
 export const POOL_RESTORE_RELEASE = defineRpc({
   ...pool,
   name: 'POOL_RESTORE_RELEASE',
   index: 111,
-  request: { pool: f.uuid, isReconciled: f.bool },
+  request: { pool: f.uuid },
   reply: {},
 });
 

@@ -3,8 +3,10 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { EPOCH_MAX, MapOp, poolMapBuild, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
+import { StorageHistory } from '@daos/rdb';
 
-import { keptReplica, mapOf, needsAcceptance, placementOf, planRestore, tornContainers, type Survey } from '../../src/ds/restore/plan.js';
+import { ImageRecord, placementOf } from '../../src/ds/restore/image_record.js';
+import { keptReplica, mapOf, needsAcceptance, planRestore, tornContainers, type Survey } from '../../src/ds/restore/plan.js';
 import { PlanFile } from '../../src/ds/restore/plan_file.js';
 import type { RankImage } from '../../src/restore_rpc.js';
 
@@ -12,7 +14,7 @@ const MAP = poolMapBuild({ ranks: [0, 1, 2], targetsPerRank: 1 });
 const EXCLUDED = poolMapUpdate(MAP, MapOp.EXCLUDE, [2]).map;
 const REBUILT = poolMapUpdate(EXCLUDED, MapOp.FINISH_REBUILD, [2]).map;
 const at = (seconds: number): bigint => BigInt(seconds) * 16_000_000_000n;
-const knowing = (map: PoolMap) => ({ mapVersion: map.version, placement: placementOf(map) });
+const knowing = (map: PoolMap) => ({ mapVersion: map.version, servedVersion: map.version, placement: placementOf(map) });
 
 function current(seconds: number, changes: Partial<RankImage> = {}): RankImage {
   const flags = { isVerified: true, isRolledBack: false, isFenced: false, isFilling: false };
@@ -65,7 +67,7 @@ describe('the plan of a restore', () => {
     expect(torn(surveyOf([old(100), current(300, knowing(REBUILT))], REBUILT), 50)).toEqual([0]);
     // Such images may have no trace of the container at all.
     expect(torn(surveyOf([old(100), old(200), current(300, knowing(REBUILT))], REBUILT), 0)).toEqual([0, 1, 2]);
-    const filling = surveyOf([old(100), old(200, { isFilling: true, mapVersion: 0 }), current(300)]);
+    const filling = surveyOf([old(100), old(200, { isFilling: true, servedVersion: 0 }), current(300)]);
     expect(momentsOf(filling)).toEqual([at(100), 0n, EPOCH_MAX]);
   });
 
@@ -98,4 +100,16 @@ describe('the plan of a restore', () => {
       await rm(directory, { recursive: true });
     }
   });
+});
+
+it('the record of an image, as version 0.3.0 stores it, changes only when the rank is known to be current', () => {
+  const peers = new Map([
+    [1, at(7)],
+    [0xffff_ffff, 0x1_8000_0005n],
+  ]);
+  const record = new ImageRecord(new StorageHistory({ write: async () => undefined }, { own: at(9), peers }, () => at(10)), 1);
+  record.follow(REBUILT);
+  expect(record.read()).toEqual({ servedUntil: at(7), servedVersion: 1, isFilling: true, placement: 5 });
+  record.advance(at(10));
+  expect(record.read()).toEqual({ servedUntil: at(10), servedVersion: REBUILT.version, isFilling: false, placement: 1508027275 });
 });

@@ -6,7 +6,7 @@ import { StorageHistory, type StorageState } from '@daos/rdb';
 
 import { POOL_LEASE, POOL_LEASE_MUTUAL, type LeaseGrant, type LeaseRenewal } from '../../lease_rpc.js';
 import { OwnFaults } from '../faults/own_faults.js';
-import { isInService } from '../health/tolerance.js';
+import { ImageRecord } from '../restore/image_record.js';
 import { ChildOp, type LeaseArgs } from '../shard/child.js';
 import type { PoolMapRecord } from '../shard/storage.js';
 import type { PoolSystem } from '../system.js';
@@ -23,6 +23,7 @@ const log = getLogger('pool');
 export class PoolLease {
   readonly grantor = new LeaseGrantor();
   readonly faults: OwnFaults;
+  readonly image: ImageRecord;
   readonly startedMs = processClockMs();
   /** Of the map that all targets have. */
   mapVersion = 0;
@@ -30,7 +31,6 @@ export class PoolLease {
   private readonly complaints = new RateLimit(COMPLAINT_MS);
   private ticker: NodeJS.Timeout | undefined;
   private isAlone = false;
-  private isInService = false;
   private fenced = false;
   private marking: Promise<void> | undefined;
 
@@ -41,6 +41,7 @@ export class PoolLease {
   ) {
     const { xs } = system;
     this.faults = new OwnFaults(system, pool);
+    this.image = new ImageRecord(history, xs.engine.rank);
     this.holder = new LeaseHolder({
       clock: { monotonicMs: processClockMs, setTimer: (delayMs, run) => systemClock.setTimer(delayMs, run) },
       history,
@@ -58,7 +59,6 @@ export class PoolLease {
       publish: (state) =>
         void xs.onTargets<LeaseArgs, void>(ChildOp.LEASE, { pool, state: { ...state, storage: this.storage } }).catch(() => undefined),
     });
-    if (this.servedUntil === 0n) history.witness(xs.engine.rank, history.mark);
   }
 
   /** `isNew`: the pool's storage has just been created. */
@@ -77,11 +77,6 @@ export class PoolLease {
     return this.fenced;
   }
 
-  /** When this storage last served the pool. The mark cannot tell, because every start advances it. Stored among the marks of the peers. */
-  get servedUntil(): Epoch {
-    return this.history.witnessed.get(this.system.xs.engine.rank) ?? 0n;
-  }
-
   /** While a rollback is being accepted, the rank neither serves nor grants. */
   setFenced(isFenced: boolean): void {
     this.fenced = isFenced;
@@ -97,6 +92,7 @@ export class PoolLease {
   /** Durably makes the storage current, whatever the peers remember. */
   async accept(): Promise<void> {
     this.history.accept();
+    this.image.advance(this.system.xs.hlc.get());
     await this.history.advance();
   }
 
@@ -115,7 +111,8 @@ export class PoolLease {
     this.mapVersion = mapVersion;
     const map = this.system.serviceRecord(this.pool) && this.system.lookup(this.pool).map;
     this.isAlone = map?.ranks().length === 1;
-    this.isInService = map !== undefined && isInService(map, this.system.xs.engine.rank);
+    if (map) this.image.follow(map);
+    this.noteServing();
     void this.renew();
   }
 
@@ -192,12 +189,15 @@ export class PoolLease {
   /** Advances the own mark, and stores those of the peers. A pool of one rank has no witness. */
   async mark(): Promise<void> {
     if (this.isAlone) return;
-    const { engine, hlc } = this.system.xs;
-    if (this.isInService && this.holder.hasLease && this.storage === 'current') this.history.witness(engine.rank, hlc.get());
+    this.noteServing();
     await (this.marking ??= this.history
       .advance()
       .catch((error: unknown) => this.complain('mark', error))
       .finally(() => (this.marking = undefined)));
+  }
+
+  private noteServing(): void {
+    if (this.holder.hasLease && this.storage === 'current') this.image.advance(this.system.xs.hlc.get());
   }
 
   private rolledBack(witnessed: Epoch): void {

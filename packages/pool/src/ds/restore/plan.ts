@@ -1,6 +1,4 @@
 // Chooses the one state of a pool whose ranks were restored from different moments. No I/O and no clock.
-import { crc32 } from 'node:zlib';
-
 import {
   ComponentStatus,
   DaosError,
@@ -11,15 +9,17 @@ import {
   hlcToMs,
   poolMapTargetsOfRank,
   poolMapUpdate,
+  type PoolTarget,
   type Uuid,
 } from '@daos/common';
 
 import type { RankImage, RestorePlan } from '../../restore_rpc.js';
-import { containerTolerance, isInService, isMissing, isServing } from '../health/tolerance.js';
+import { containerTolerance, isInService } from '../health/tolerance.js';
 import { RENEW_MS } from '../lease/terms.js';
 import { planTargetsChange } from '../membership/map_plan.js';
 import type { ContainerState } from '../service/container_state.js';
 import type { ReconciledContainer } from '../service/pool_rebuild.js';
+import { placementOf } from './image_record.js';
 
 /** The newest pool map that any rank has, and the ranks that have the pool. */
 export interface Survey {
@@ -36,11 +36,6 @@ const { UP, UPIN, DRAIN, DOWN } = ComponentStatus;
 /** The rank receives writes, so it is reconciled. Any other is refilled when it is reintegrated. */
 export function takesPart(map: PoolMap, rank: number): boolean {
   return poolMapTargetsOfRank(map, rank, UP | UPIN | DRAIN).length > 0;
-}
-
-/** Equal for maps between which no data has moved to other targets. */
-export function placementOf(map: PoolMap): number {
-  return crc32(map.targets.flatMap((target) => (isServing(target) || isMissing(target) ? [target.id] : [])).join());
 }
 
 /** False if the pool heals by itself: only excluded ranks are rolled back, and they leave the service its quorum. */
@@ -71,7 +66,7 @@ function momentsOf(survey: Survey, map: PoolMap): RestorePlan['ranks'] {
   const images = [...survey.images];
   const placement = placementOf(map);
   // A later map may count on shards that its image has only in part.
-  const isPartial = ({ isFilling, mapVersion }: RankImage): boolean => isFilling && mapVersion < survey.map.version;
+  const isPartial = ({ isFilling, servedVersion }: RankImage): boolean => isFilling && servedVersion < survey.map.version;
   const serving = images.flatMap(([rank, image]) => (isInService(map, rank) && !isPartial(image) ? [image] : []));
   const newest = serving.reduce((most, { servedUntil }) => (servedUntil > most ? servedUntil : most), 0n);
   const isLatest = ({ isRolledBack, servedUntil }: RankImage): boolean => !isRolledBack && hlcToMs(newest - servedUntil) <= TOGETHER_MS;
@@ -119,9 +114,13 @@ export function tornContainers(plan: RestorePlan, states: readonly ContainerStat
  * none of their writes, and has the newest data.
  */
 function withoutUnseenExclusions({ map, images }: Survey): PoolMap {
-  const seen = Math.max(...[...images].map(([rank, { mapVersion }]) => (isInService(map, rank) ? mapVersion : 0)));
-  const hasLeftLast = (rank: number): boolean => images.get(rank)?.mapVersion === map.version;
-  const left = map.targetsByStatus(DOWN).filter(({ rank, failSeq, flags }) => failSeq > seen && flags === 0 && hasLeftLast(rank));
+  const serving = [...images].flatMap(([rank, image]) => (isInService(map, rank) ? [image] : []));
+  const hasServedLast = (image: RankImage | undefined): boolean =>
+    image !== undefined && serving.every(({ servedUntil }) => hlcToMs(image.servedUntil - servedUntil) > TOGETHER_MS);
+  // A target with flags was emptied for a return.
+  const wasInService = ({ rank, failSeq, flags }: PoolTarget): boolean =>
+    flags === 0 && serving.every(({ servedVersion }) => servedVersion < failSeq) && hasServedLast(images.get(rank));
+  const left = map.targetsByStatus(DOWN).filter(wasInService);
   const ids = left.map(({ id }) => id);
   return poolMapUpdate(poolMapUpdate(map, MapOp.REINT, ids).map, MapOp.FINISH_REBUILD, ids).map;
 }

@@ -1,4 +1,4 @@
-import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
+import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, MapOp, type Uuid } from '@daos/common';
 import { Upkeep, assert, errorMessage, getLogger } from '@daos/gurt';
 
@@ -51,15 +51,14 @@ export class RestoreLeader {
   private async carryOut(): Promise<void> {
     const { system, pool } = this;
     const { lease } = system.lookup(pool);
-    const map = mapOf(this.plan);
-    await this.tellOthers(POOL_RESTORE_FENCE, () => ({ pool }));
+    await this.tellOthers(POOL_RESTORE_FENCE);
     await this.becomeOnlyReplica();
     await system.services.lookup(pool).serve(async (service) => {
       await this.installMap(service);
       await service.change((tx) => evictAll(service, tx));
       await this.reconcile(service);
     });
-    await this.tellOthers(POOL_RESTORE_RELEASE, (rank) => ({ pool, isReconciled: takesPart(map, rank) }));
+    await this.tellOthers(POOL_RESTORE_RELEASE);
     await system.services.stop(pool);
     assert(lease.isFenced, 'no lease is granted before all ranks agree');
     await lease.accept();
@@ -98,12 +97,12 @@ export class RestoreLeader {
   }
 
   /** Waits for all, so that no request overtakes one of the next attempt. */
-  private async tellOthers<Req, Rep>(rpc: RpcDef<Req, Rep>, inputFor: (rank: number) => Req): Promise<void> {
+  private async tellOthers(rpc: typeof POOL_RESTORE_FENCE): Promise<void> {
     const { caller, xs } = this.system;
     const options = { timeoutMs: RESTORE_RPC_MS, signal: this.stopped.signal };
     const others = this.plan.ranks.filter(({ rank }) => rank !== xs.engine.rank);
     const results = await Promise.allSettled(
-      others.map(({ rank }) => caller.call({ rank, tag: TAG_SYSTEM }, rpc, inputFor(rank), options)),
+      others.map(({ rank }) => caller.call({ rank, tag: TAG_SYSTEM }, rpc, { pool: this.pool }, options)),
     );
     for (const result of results) if (result.status === 'rejected') throw result.reason;
   }

@@ -1,4 +1,4 @@
-import { ComponentStatus, DaosError, poolMapTargetsOfRank, type Uuid } from '@daos/common';
+import { DaosError, type Uuid } from '@daos/common';
 import type { RdbReplica } from '@daos/rdb';
 
 import {
@@ -10,7 +10,6 @@ import {
   type RankImage,
 } from '../../restore_rpc.js';
 import type { DsPool, PoolSystem } from '../system.js';
-import { placementOf } from './plan.js';
 import { planCodec } from './plan_file.js';
 
 /** Serves the acceptance of rollbacks. */
@@ -42,9 +41,9 @@ export function serveRestores(system: PoolSystem): void {
     await services.stop(pool, { destroy: true });
     return { output: {} };
   });
-  caller.handle(POOL_RESTORE_RELEASE, async ({ input: { pool, isReconciled } }) => {
+  caller.handle(POOL_RESTORE_RELEASE, async ({ input: { pool } }) => {
     const { lease } = started(system, pool);
-    if (isReconciled) await lease.accept();
+    await lease.accept();
     lease.setFenced(false);
     return { output: {} };
   });
@@ -64,11 +63,9 @@ function imageOf(system: PoolSystem, pool: Uuid, replica: ReturnType<RdbReplica[
     isVerified: state !== 'unverified',
     isRolledBack: state === 'rolledBack',
     isFenced: lease.isFenced,
-    servedUntil: lease.servedUntil,
+    ...lease.image.read(),
     witnessed: [...witnessed].map(([rank, mark]) => ({ rank, mark })),
     mapVersion: map?.version ?? 0,
-    placement: map ? placementOf(map) : 0,
-    isFilling: !map || poolMapTargetsOfRank(map, system.xs.engine.rank, ComponentStatus.UP).length > 0,
     term: Math.max(record?.term ?? 0, replica?.term ?? 0),
     log: replica && { term: replica.lastTerm, index: replica.lastIndex },
     leading: leader && { problem: leader.problem },

@@ -1,0 +1,60 @@
+import { crc32 } from 'node:zlib';
+
+import { ComponentStatus, poolMapTargetsOfRank, type Epoch, type PoolMap } from '@daos/common';
+import type { StorageHistory } from '@daos/rdb';
+
+import type { RankImage } from '../../restore_rpc.js';
+import { isInService, isMissing, isServing } from '../health/tolerance.js';
+
+/** No rank has this number. */
+const MAP_SLOT = 0xffff_ffff;
+const FILLING = 1n << 31n;
+
+/** Equal for maps between which no data has moved to other targets. It has 31 bits. */
+export function placementOf(map: PoolMap): number {
+  return crc32(map.targets.flatMap((target) => (isServing(target) || isMissing(target) ? [target.id] : [])).join()) >>> 1;
+}
+
+/**
+ * When a rank last served a pool, and under which map. Its mark and its stored map cannot tell, because a start after a restore
+ * advances both.
+ *
+ * It takes two slots among the marks of the peers, so it costs no flush. The rank's own slot has the time. `MAP_SLOT` has the map's version
+ * in its upper half, then `FILLING`, then the placement. Both only rise.
+ */
+export class ImageRecord {
+  private mapFacts = 0n;
+  private isInService = false;
+
+  constructor(
+    private readonly history: Pick<StorageHistory, 'mark' | 'witness' | 'witnessed'>,
+    private readonly rank: number,
+  ) {
+    if (!history.witnessed.has(rank)) history.witness(rank, history.mark);
+  }
+
+  /** The rank has this map. Storage without a record is taken to have served under its first. */
+  follow(map: PoolMap): void {
+    const isFilling = poolMapTargetsOfRank(map, this.rank, ComponentStatus.UP).length > 0;
+    this.mapFacts = (BigInt(map.version) << 32n) | (isFilling ? FILLING : 0n) | BigInt(placementOf(map));
+    this.isInService = isInService(map, this.rank);
+    if (!this.history.witnessed.has(MAP_SLOT)) this.history.witness(MAP_SLOT, this.mapFacts);
+  }
+
+  /** The rank is known to be current. That becomes durable with the next mark. */
+  advance(now: Epoch): void {
+    this.history.witness(MAP_SLOT, this.mapFacts);
+    if (this.isInService) this.history.witness(this.rank, now);
+  }
+
+  read(): Pick<RankImage, 'servedUntil' | 'servedVersion' | 'isFilling' | 'placement'> {
+    const { witnessed } = this.history;
+    const facts = witnessed.get(MAP_SLOT) ?? FILLING;
+    return {
+      servedUntil: witnessed.get(this.rank) ?? 0n,
+      servedVersion: Number(facts >> 32n),
+      isFilling: (facts & FILLING) !== 0n,
+      placement: Number(facts & (FILLING - 1n)),
+    };
+  }
+}
