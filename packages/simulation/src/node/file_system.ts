@@ -94,6 +94,7 @@ export class SimFileSystem {
     if (flags & O_EXCL && this.find(path)) throw systemError('EEXIST', path);
     const inode = flags & O_CREAT ? (this.find(path) ?? this.add(path, new Inode())) : this.existing(path);
     if (inode.isDirectory && flags & (O_WRONLY | O_RDWR)) throw systemError('EISDIR', path);
+    if (flags & O_TRUNC) inode.blocks.free(0, Infinity);
     if (flags & O_TRUNC && inode.length > 0) {
       inode.truncate(0);
       inode.attachment = undefined;
