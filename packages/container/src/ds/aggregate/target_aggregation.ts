@@ -1,4 +1,4 @@
-import { hlcToMs, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, hlcToMs, type Epoch, type Uuid } from '@daos/common';
 import { IdleWatch, RasId, RasSeverity, RasType, ReqType, raiseRas, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, type DsPoolChild } from '@daos/pool/ds';
 import type { VosTier } from '@daos/vos';
@@ -48,6 +48,8 @@ export class TargetAggregation {
     const { xs } = this;
     const { uuid: pool, vos } = child;
     const history = async (container: Uuid): Promise<ContHistory> => {
+      // Storage that has gone back in time keeps its history until it has been reconciled with the other shards.
+      if (!child.lease.isCurrent) throw new DaosError('BUSY', `the storage of pool ${pool} may be outdated`);
       const fetched = await xs.onSystem<ContUuids, ContHistory>(ContTargetOp.HISTORY, { pool, container });
       this.historyListener?.(pool, container, fetched);
       return fetched;

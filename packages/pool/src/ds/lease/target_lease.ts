@@ -35,6 +35,11 @@ export class TargetLease {
     return this.state.horizon;
   }
 
+  /** See `checkCurrent`. */
+  get isCurrent(): boolean {
+    return this.storageRefusal() === undefined;
+  }
+
   update(state: LeaseState): void {
     this.state = state;
     for (const wake of this.waiting) wake();

@@ -2,7 +2,7 @@ import type { RpcReply } from '@daos/cart';
 import { dsContShard } from '@daos/container/ds';
 import { DaosError, type Epoch, type Recx, type Uuid } from '@daos/common';
 import { ReqType } from '@daos/engine';
-import { checkServer } from '@daos/pool/ds';
+import { checkServer, dsPoolChildLookup } from '@daos/pool/ds';
 import { DtxHandle, type VosContainer } from '@daos/vos';
 
 import { OBJ_EC_AGGREGATE, OBJ_EC_CELLS, type ObjCodedArray } from '../../../rpc.js';
@@ -16,7 +16,13 @@ export type WithShard = <T>(pool: Uuid, container: Uuid, work: (vos: VosContaine
 /** Serves the target that encodes stripes of which this one has cells. */
 export function serveEncoding(target: ObjTarget, withShard?: WithShard): void {
   const { xs } = target;
-  const work: WithShard = withShard ?? ((pool, container, what) => dsContShard(xs, pool, container, what));
+  const work: WithShard =
+    withShard ??
+    ((pool, container, what) => {
+      // Parity of cells from different moments would make their mixture look like one write.
+      dsPoolChildLookup(xs, pool).lease.checkCurrent();
+      return dsContShard(xs, pool, container, what);
+    });
   xs.handle(
     OBJ_EC_CELLS,
     async (request) => {
