@@ -342,23 +342,31 @@ describe('with two systems', () => {
     });
 
     it.each([
-      ['crc32', 'RP_2G1'],
-      ['off', 'RP_2G1'],
-      ['off', 'EC_2P1G1'],
-    ])('with checksums %s names an object of class %s that has one damaged shard', async (cksum, name) => {
-      const label = `${cksum}-${name}`;
-      await large.pool.contCreate({ label, props: { ...REDUNDANT, cksum } });
-      const value = random.bytes(MIB);
-      const oid = await using(large, label, async (container) => {
-        const kv = await container.kv('damaged', { class: name });
-        await kv.put('key', value);
-        return kv.oid;
-      });
-      await damageOneCopy(value.subarray(8192, 8256));
-      const { code, stdout, stderr } = await large.temp.daos(['container', 'check', 'tank', label]);
-      expect({ code, stdout }).toEqual({ code: 1, stdout: expect.stringContaining('checked: 2\nskipped: 0\ninconsistent: 1\n') });
-      expect(stderr).toContain(`object ${objectIdToString(oid)} is inconsistent`);
-    });
+      ['crc32', 'RP_2G1', 0, 'repaired: '],
+      ['off', 'RP_2G1', 1, 'has no copy of 1 dkey that is known to be intact'],
+      ['off', 'RP_3G1', 0, 'rewrote 1 dkey on rank'],
+      ['off', 'EC_2P1G1', 0, 'recomputed the parity of 1 dkey'],
+    ])(
+      'with checksums %s names an object of class %s that has one damaged shard, and --repair exits with %i',
+      async (cksum, name, exitCode, report) => {
+        const label = `${cksum}-${name}`;
+        await large.pool.contCreate({ label, props: { ...REDUNDANT, cksum } });
+        const value = random.bytes(MIB);
+        const oid = await using(large, label, async (container) => {
+          const kv = await container.kv('damaged', { class: name });
+          await kv.put('key', value);
+          return kv.oid;
+        });
+        await damageOneCopy(value.subarray(8192, 8256));
+        const { code, stdout, stderr } = await large.temp.daos(['container', 'check', 'tank', label]);
+        expect({ code, stdout }).toEqual({ code: 1, stdout: expect.stringContaining('checked: 2\nskipped: 0\ninconsistent: 1\n') });
+        expect(stderr).toContain(`object ${objectIdToString(oid)} is inconsistent`);
+        expect(stderr).toContain(`run: daos container check --repair tank ${label}`);
+        const repair = await large.temp.daos(['container', 'check', '--repair', 'tank', label]);
+        expect([repair.code, repair.stdout + repair.stderr]).toEqual([exitCode, expect.stringContaining(report)]);
+        expect((await large.temp.daos(['container', 'check', 'tank', label])).code).toBe(exitCode);
+      },
+    );
   });
 
   it('objects with more shards than the pool has targets are rebuilt after the loss of an engine', async () => {

@@ -16,6 +16,7 @@ import {
   dcObjPunchSmall,
   dcObjQueryKey,
   dcObjUpdate,
+  dcObjRepair,
   dcObjVerify,
   dcTxPunchGroup,
   type DcObject,
@@ -158,6 +159,10 @@ export class ClientObject implements DaosObject {
 
   async verify(tx: Tx | undefined, options?: OpOptions): Promise<void> {
     await dcObjVerify(this.dc, readOptions(tx, options));
+  }
+
+  async repair(options?: OpOptions): ReturnType<DaosObject['repair']> {
+    return dcObjRepair(this.dc, options);
   }
 
   layout(): ReturnType<DaosObject['layout']> {

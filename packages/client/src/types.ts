@@ -206,6 +206,11 @@ export interface DaosObject extends AsyncDisposable {
   life(dkey: Key, options?: OpOptions): Promise<{ born: Epoch; punched: Epoch }>;
   /** Reads all replicas that are in service and compares them. DER_MISMATCH when they differ, DER_CSUM when one is damaged. */
   verify(tx: Tx | undefined, options?: OpOptions): Promise<void>;
+  /**
+   * Gives each replica or erasure-coded shard the newest intact version of every value. Counts dkeys: `lost` ones have a value without an
+   * intact copy, and the parity of `unverified` ones was computed from data without checksums. `ranks`: where shards were modified.
+   */
+  repair(options?: OpOptions): Promise<{ repaired: number; unverified: number; lost: number; ranks: readonly number[] }>;
   /** Layout: per group the (rank, target) of its shards. */
   layout(): {
     readonly version: number;

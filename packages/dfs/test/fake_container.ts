@@ -352,6 +352,7 @@ class FakeObject implements DaosObject {
   queryKey = refuse;
   layout = refuse;
   verify = refuse;
+  repair = refuse;
 }
 
 function updated(before: FakeValue | undefined, iod: UpdateIod): FakeValue {

@@ -9,21 +9,22 @@ import { withContainer, type ContainerTarget } from '../session.js';
 
 /**
  * Runs `work` on a snapshot of a container: the one that `--epc`, `--snap` or a mounted snapshot selects, or else a temporary one, which is destroyed
- * afterwards, however `work` ends.
+ * afterwards, however `work` ends. `mode` is the access that `work` needs.
  */
 export async function atSnapshot<T>(
   context: VerbContext,
   target: ContainerTarget,
   work: (container: Container, epoch: Epoch) => Promise<T>,
+  mode: 'ro' | 'rw' = 'ro',
 ): Promise<T> {
   const { epc, snap } = context.options as { epc?: Epoch; snap?: string };
   if (snap !== undefined) {
     if (epc !== undefined) throw new UsageError('--snap cannot be combined with --epc');
-    return withContainer(context, target, 'ro', async (container) => work(container, await snapshotNamed(container, snap, context.signal)));
+    return withContainer(context, target, mode, async (container) => work(container, await snapshotNamed(container, snap, context.signal)));
   }
   const given = epc ?? (target.place && snapshotOf(target.place));
   if (given !== undefined) {
-    return withContainer(context, target, 'ro', async (container) => {
+    return withContainer(context, target, mode, async (container) => {
       if ((await container.listSnapshots({ signal: context.signal })).includes(given)) return work(container, given);
       const remedy = `daos container list-snap ${target.pool} ${target.container}`;
       throw new ContextError(`no snapshot ${epochText(given)} (see: ${remedy})`, new DaosError('NONEXIST'));
@@ -34,7 +35,7 @@ export async function atSnapshot<T>(
     state.isOpen = true;
     return atTemporarySnapshot(context, container, pool, work);
   }).catch((error: unknown) => {
-    if (state.isOpen || !isDaosError(rootCause(error), 'NO_PERM')) throw error;
+    if (state.isOpen || mode === 'rw' || !isDaosError(rootCause(error), 'NO_PERM')) throw error;
     throw new ContextError('taking a snapshot needs write access (--epc reads an existing one)', error);
   });
 }

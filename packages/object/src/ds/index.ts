@@ -49,7 +49,7 @@ import { serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './que
 import { startRepairs } from './repair/start_repairs.js';
 import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
 import { serveAcquire, serveClientEnded, serveGrant, serveSession } from './session/serve_session.js';
-import { ObjTarget, type HandleLookup } from './target.js';
+import { OBJ_TARGET, ObjTarget, type HandleLookup } from './target.js';
 import { serveDeposit, serveTransaction } from './tx/transaction.js';
 import { serveUpdate } from './update.js';
 import { VERIFY_VALUE, verifyValue } from './verify_values.js';
@@ -114,6 +114,7 @@ export const objModule: EngineModule = {
     if (xs.kind === 'target') {
       await earlierLeasesOver();
       const target = serveObjects(xs);
+      xs.provide(OBJ_TARGET, target);
       const { writes, metrics, sessions } = target;
       sessions.awaitEarlierSessions();
       startEncoding(target);

@@ -1,7 +1,7 @@
 import type { RpcDef, RpcReply, RpcRequest } from '@daos/cart';
 import { dsContHandleLookup, dsContReclaimFor, type DsContHandle } from '@daos/container/ds';
 import { DaosError, EPOCH_MAX, isDaosError, objectIdIsNil, objectIdToString, type Epoch, type UnitOid } from '@daos/common';
-import type { RequestClass, Xstream } from '@daos/engine';
+import { TlsTag, tlsKey, type RequestClass, type Xstream } from '@daos/engine';
 import { dsDtx, type Dtx } from '@daos/dtx/ds';
 import { RateLimit, type Maybe } from '@daos/gurt';
 import { DtxHandle, type KeyFlavours } from '@daos/vos';
@@ -43,6 +43,8 @@ export interface Serving<Req extends HeadIn, Rep> {
   readonly meter?: OpMeter<Req>;
   readonly requestClass?: RequestClass<Req, Rep> | undefined;
 }
+
+export const OBJ_TARGET = tlsKey<ObjTarget>('obj.target', TlsTag.TGT);
 
 /** The object service's state in one target's xstream. */
 export class ObjTarget {

@@ -1,16 +1,17 @@
-import { objectIdClass, uuidGenerate, type Epoch } from '@daos/common';
+import { PoolProp, objectIdClass, uuidGenerate, type Epoch } from '@daos/common';
 import { dcContCreateSnapshot, dcContDestroy } from '@daos/container/dc';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 import { dcObjFetch, dcObjPunch, dcObjPunchDkey, dcObjUpdate, dcObjVerify, type DcObject } from '@daos/object/dc';
 import type { DcPool } from '@daos/pool/dc';
-import { dsPoolSvcDrain } from '@daos/pool/ds';
+import { dsPoolSvcDrain, dsPoolSvcSetProp } from '@daos/pool/ds';
 
 import { RebuildOp } from '../../src/rpc.js';
 import { Engines } from './engines.js';
 import { CELL_BYTES, DKEY, Images, Tracked, array, dkeysOf, single } from './images.js';
 
 const CLASSES = ['RP_2G1', 'RP_3G1', 'EC_2P1G1', 'EC_2P1G1', 'EC_2P1G1', 'EC_2P2G1'];
+const RECLAIM_TIME = 4n;
 const STRIPE = array(0, 2 * CELL_BYTES);
 
 const put = (obj: DcObject, dkey: string, text = dkey) => dcObjUpdate(obj, Buffer.from(dkey), [single(text.length)], [Buffer.from(text)]);
@@ -25,6 +26,7 @@ describe('reconciling ranks that were restored from different moments', () => {
 
   beforeAll(async () => {
     await engines.start(4);
+    await dsPoolSvcSetProp(engines.engine(0).xs, engines.svc, [{ number: PoolProp.RECLAIM, value: RECLAIM_TIME }]);
     pool = await engines.connect();
   });
   beforeEach(async () => void (images = await Images.create(engines, pool)));
@@ -71,7 +73,7 @@ describe('reconciling ranks that were restored from different moments', () => {
           if (state?.some((digest, akey) => !allowed.some((other) => other[akey] === digest))) report(`wrong data at ${epoch}`);
           await dcObjVerify(one.obj, epoch ? { epoch } : {}).catch((error: unknown) => {
             isLost = true;
-            if (isCovered || seed % 2 === 1 || !/CSUM|DATA_LOSS/.test(String(error))) report(String(error));
+            if (isCovered || !/CSUM|DATA_LOSS/.test(String(error))) report(String(error));
           });
         }
         lost += Number(isLost);

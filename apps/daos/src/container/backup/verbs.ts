@@ -39,7 +39,12 @@ export const BACKUP: CliVerb = {
 export const CHECK: CliVerb = {
   name: 'check',
   description: 'verify the checksums of all objects, and compare their replicas and parity',
-  options: [PATH_OPTION, SNAPSHOT, SNAPSHOT_NAME],
+  options: [
+    PATH_OPTION,
+    SNAPSHOT,
+    SNAPSHOT_NAME,
+    { flags: '--repair', description: 'repair inconsistent objects, keeping the newest version of each value' },
+  ],
   args: CONTAINER_ARGUMENTS,
   run: async (context) => (await import('../check.js')).run(context),
 };

@@ -2,7 +2,7 @@ import type { Epoch } from '@daos/common';
 
 import type { CodedGroup } from '../ec/restore/cells.js';
 import { outside } from '../ec/restore/pieces.js';
-import { groupBy, uppermost, within, type Claim, type Member } from './members.js';
+import { groupBy, newest, uppermost, within, type Claim, type Member } from './members.js';
 import { Sources, type Source } from './sources.js';
 import type { AkeyUnion } from './union.js';
 
@@ -65,13 +65,17 @@ export class AkeyPlan {
     }
   }
 
-  /** A hole may be of any width, and matters only over older data. */
+  /** A hole may be of any width, and matters only over older data, or if it has created the akey. */
   private planHole(hole: Claim): void {
+    const punched = newest(this.akey.allPunches, hole.epoch);
     for (const member of this.members.filter((one) => one.takesPartIn(hole))) {
       const isBelow = (claim: Claim): boolean =>
         claim.member === member && claim.size > 0 && claim.epoch < hole.epoch && (claim.isCoded || claim.lane === hole.lane);
+      const events = [...(member.settled.akeys.get(this.akey.name)?.events ?? [])];
+      const exists = events.some(([epoch, { isMade }]) => isMade && punched <= epoch && epoch <= hole.epoch);
       for (const part of this.lacking(member, hole)) {
         const below = within([...this.akey.claims, ...this.fills].filter(isBelow), part);
+        if (!exists) below.push({ ...part, nr: 1n });
         for (const covered of uppermost(below.map(({ idx, nr }) => ({ ...part, idx, nr }))))
           this.fills.push({ ...covered, member, source: undefined });
       }

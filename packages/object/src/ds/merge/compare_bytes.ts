@@ -11,6 +11,8 @@ export class ByteComparison {
   readonly wrong = new Set<VosVersion>();
   /** Replicas differ, and none has a majority. */
   isUndecided = false;
+  /** The data has won over the parity for no other reason than that reads return it. */
+  isUnverified = false;
 
   constructor(private readonly read: ReadClaim) {}
 
@@ -44,7 +46,17 @@ export class ByteComparison {
       this.wrong.add(suspect.version);
       return;
     }
+    if (mismatched.length > 0)
+      this.isUnverified ||= !(await this.isConfirmed(
+        sources,
+        cells.filter((cell) => !mismatched.includes(cell)),
+      ));
     for (const { version } of mismatched) this.wrong.add(version);
+  }
+
+  /** Whether parity or a checksum confirms the data among members that agree. */
+  private async isConfirmed(sources: Sources, agreeing: readonly Claim[]): Promise<boolean> {
+    return agreeing.some(({ member }) => member.isParity) || (await sources.stored(agreeing[0] as Claim)(this.read)).form !== undefined;
   }
 
   /** The cells that differ from what the first k give. */
@@ -67,5 +79,6 @@ export class ByteComparison {
     const majority = parties.find((party) => 2 * weightOf(party) > weightOf(read));
     if (majority) for (const { version } of read.filter((copy) => !majority.includes(copy))) this.wrong.add(version);
     else if (read.length > 0) this.isUndecided = true;
+    if (majority?.length === 1 && read.length > 1) this.isUnverified ||= !(await this.isConfirmed(sources, majority));
   }
 }

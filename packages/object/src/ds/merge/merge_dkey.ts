@@ -36,6 +36,8 @@ export interface MergedDkey {
   readonly changed: readonly number[];
   /** Some value has no intact copy. */
   readonly isLost: boolean;
+  /** See `ByteComparison`. */
+  readonly isUnverified: boolean;
   readonly isRolledBack: boolean;
   /** Nothing is visible, not even in a snapshot. */
   readonly isEmpty: boolean;
@@ -65,7 +67,9 @@ class DkeyMerge {
   }
 
   async run(): Promise<MergedDkey> {
-    const { plan, isUndecided } = await (this.group.repairsUpTo === undefined ? this.planRestore() : this.planRepair());
+    const comparison = new ByteComparison(this.reader.read);
+    const plan = await (this.group.repairsUpTo === undefined ? this.planRestore() : this.planRepair(comparison));
+    const { isUndecided, isUnverified } = comparison;
     const { cut } = plan.dkey;
     // Parity shards are the witnesses on which a repeat relies, so they change last.
     const members = plan.dkey.members.toSorted((a, b) => a.cell - b.cell);
@@ -75,18 +79,23 @@ class DkeyMerge {
       this.changed.add(shard);
     }
     const isEmpty = plan.akeys.every(({ needed }) => needed.length === 0);
-    return { changed: [...this.changed], isLost: isUndecided || plan.firstTorn !== undefined, isRolledBack: cut < EPOCH_MAX, isEmpty };
+    return {
+      changed: [...this.changed],
+      isLost: isUndecided || plan.firstTorn !== undefined,
+      isUnverified,
+      isRolledBack: cut < EPOCH_MAX,
+      isEmpty,
+    };
   }
 
   /** Reads no bytes of a dkey on which the shards agree. */
-  private async planRestore(): Promise<{ plan: DkeyPlan; isUndecided: boolean }> {
+  private async planRestore(): Promise<DkeyPlan> {
     const plan = this.plan(await this.outlines(false));
-    return { plan: hasFills(plan) ? this.plan(await this.outlines(true)) : plan, isUndecided: false };
+    return hasFills(plan) ? this.plan(await this.outlines(true)) : plan;
   }
 
-  private async planRepair(): Promise<{ plan: DkeyPlan; isUndecided: boolean }> {
+  private async planRepair(comparison: ByteComparison): Promise<DkeyPlan> {
     const outlines = await this.outlines(true);
-    const comparison = new ByteComparison(this.reader.read);
     await comparison.run(this.plan(outlines));
     const plan = this.plan(outlines.map((outline) => withCorrupt(outline, comparison.wrong)));
     // A write may have reached one shard after it was read, and have committed on another before.
@@ -99,7 +108,7 @@ class DkeyMerge {
     ) {
       throw new DaosError('AGAIN', 'a dkey was modified while its shards were compared: try again');
     }
-    return { plan, isUndecided: comparison.isUndecided };
+    return plan;
   }
 
   private outlines(verifies: boolean): Promise<DkeyHistory[]> {

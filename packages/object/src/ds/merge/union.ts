@@ -97,7 +97,11 @@ export class AkeyUnion {
       for (const other of this.dkey.members) {
         if (!other.age.isComplete || other.age.moment <= holder.horizon || live.get(other)?.some(({ epoch }) => epoch <= last)) continue;
         visible ??= this.visibleAt(EPOCH_MAX);
-        if (visible.some((claim) => claim.member === holder && claim.size > 0 && !claim.isDamaged && other.takesPartIn(claim)))
+        // A shard need not keep a hole, so a missing one is no reason to remove data.
+        const hasData = visible.some(({ size, epoch }) => size > 0 && epoch <= last);
+        if (
+          visible.some((claim) => claim.member === holder && (claim.size > 0 || !hasData) && !claim.isDamaged && other.takesPartIn(claim))
+        )
           return last + 1n;
       }
     }

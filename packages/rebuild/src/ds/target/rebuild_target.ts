@@ -6,6 +6,7 @@ import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard } fro
 import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 
 import { REBUILD_ANNOUNCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
+import { serveRepair } from '../reconcile/repair.js';
 import { serveReconciliation } from '../reconcile/serve.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
 import { auditTarget, type AuditArgs } from './audit.js';
@@ -209,5 +210,6 @@ export function startRebuildTarget(xs: Xstream): void {
     return { output: target.runFor(pool, run).list(targetId, from) };
   });
   serveReads(xs, (pool, run) => target.checkRun(pool, run));
+  serveRepair(xs);
   serveReconciliation(xs, (pool) => target.end(pool));
 }

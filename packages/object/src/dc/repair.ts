@@ -1,0 +1,64 @@
+import { targetTag } from '@daos/cart';
+import { DaosError, isDaosError } from '@daos/common';
+
+import type { ObjHead } from '../rpc.js';
+import { OBJ_REPAIR } from '../rpc/repair.js';
+import type { DcObject } from './object.js';
+import { isReadable } from './replicas.js';
+import { callRetrying, type ObjOptions, type ShardTarget } from './retry.js';
+
+/** What a repair has done, in dkeys. */
+export interface ObjRepair {
+  readonly repaired: number;
+  /** Of those, where parity was computed again from data that no checksum confirms. */
+  readonly unverified: number;
+  /** With a value that has no intact copy. */
+  readonly lost: number;
+  /** The ranks whose shards were modified. */
+  readonly ranks: readonly number[];
+}
+
+/**
+ * Has the servers give each shard of an object the newest intact version of every value, also in snapshots. `timeoutMs` bounds each RPC.
+ * DER_BUSY while the object is being rebuilt, DER_NOSYS from servers that cannot repair.
+ */
+export async function dcObjRepair(obj: DcObject, options: Pick<ObjOptions, 'signal' | 'timeoutMs'> = {}): Promise<ObjRepair> {
+  obj.check(true);
+  const groups: ObjRepair[] = [];
+  try {
+    for (let group = 0; group < obj.groupCount; group++) groups.push(await repairGroup(obj, group, options));
+  } catch (error) {
+    if (!isDaosError(error, 'UNREG')) throw error;
+    throw new DaosError('NOSYS', `a server of an earlier release cannot repair ${obj.subject}: upgrade all servers`, { cause: error });
+  }
+  const sum = (field: 'repaired' | 'unverified' | 'lost'): number => groups.reduce((total, group) => total + group[field], 0);
+  const ranks = [...new Set(groups.flatMap((group) => group.ranks))].sort((a, b) => a - b);
+  return { repaired: sum('repaired'), unverified: sum('unverified'), lost: sum('lost'), ranks };
+}
+
+/** All polls for a group go to its first shard in service. */
+function coordinatorsOf(obj: DcObject): ShardTarget {
+  const address: ShardTarget['address'] = (group) => {
+    const place = obj.placesOf(group).find(isReadable);
+    if (!place) throw new DaosError('DATA_LOSS', `no shard of group ${group} of ${obj.subject} is in service`);
+    return { shard: place.shard, endpoint: { rank: place.rank, tag: targetTag(place.target) } };
+  };
+  return { cont: obj.cont, subject: obj.subject, address, head: (parts) => obj.head(parts) };
+}
+
+async function repairGroup(obj: DcObject, group: number, options: ObjOptions): Promise<ObjRepair> {
+  const make = (head: ObjHead): { head: ObjHead } => ({ head });
+  for (;;) {
+    const { output } = await callRetrying({
+      obj: coordinatorsOf(obj),
+      group,
+      write: false,
+      rpc: OBJ_REPAIR,
+      flags: 0,
+      apiFlags: 0,
+      make,
+      options,
+    });
+    if (output.isDone) return output;
+  }
+}

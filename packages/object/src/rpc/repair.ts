@@ -1,0 +1,14 @@
+import { defineRpc, f } from '@daos/cart';
+
+import { MODULE, VERSION, answer, head } from './common.js';
+
+/** Not in DAOS: repairs the redundancy group of a shard. The client repeats it until it is done. The counts are those of `ObjRepair`. */
+export const OBJ_REPAIR = defineRpc({
+  name: 'OBJ_REPAIR',
+  module: MODULE,
+  version: VERSION,
+  index: 150,
+  callers: 'anyone',
+  request: { head },
+  reply: { ...answer, isDone: f.bool, repaired: f.u32, unverified: f.u32, lost: f.u32, ranks: f.array(f.u32) },
+});
