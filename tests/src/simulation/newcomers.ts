@@ -12,6 +12,8 @@ const LABEL = 'archive';
 const CONNECT_TIMEOUT_MS = 35_000;
 /** Engines that begin to hang at the same moment may cost one election, and no more. */
 const BESIDE_HANGS_MS = 20_000;
+/** Each program asks the ranks in another order, and only some orders meet the hung ones. */
+const STARTS_PER_HANG = 5;
 /** By redundancy factor. */
 const CLASSES = { 1: ['RP_2GX', 'EC_2P1G1'], 2: ['RP_3GX', 'EC_2P2G1'] };
 /** In the index, and larger than a stripe. */
@@ -55,12 +57,17 @@ export class Newcomers {
       if (failed.size <= tolerated || !isExplained(String(error), settings)) throw new InvariantError(text);
       this.cluster.log(text);
     };
-    const start = async (fault: Fault): Promise<void> => {
-      // mostly before the failure is detected
-      await this.thread.sleep(fault.at + (endOf(fault) - fault.at) * this.thread.host.process.random.next() ** 3);
+    const startAt = async (ms: number): Promise<void> => {
+      await this.thread.sleep(ms);
       await this.start(isHang ? BESIDE_HANGS_MS : CONNECT_TIMEOUT_MS).catch(judge);
     };
-    await Promise.all(faults.filter((fault) => failedServersOf(fault, settings).length > 0).map(start));
+    const timesOf = (fault: Fault): number[] => [
+      // mostly before the failure is detected
+      fault.at + (endOf(fault) - fault.at) * this.thread.host.process.random.next() ** 3,
+      ...Array.from({ length: isHang ? STARTS_PER_HANG : 0 }, () => fault.at + 1),
+    ];
+    const failures = faults.filter((fault) => failedServersOf(fault, settings).length > 0);
+    await Promise.all(failures.flatMap(timesOf).map(startAt));
   }
 
   /** Runs one program. */
@@ -70,6 +77,8 @@ export class Newcomers {
     const log = (step: string): void => this.cluster.log(`newcomer has ${step} after ${Math.round(simulation.nowMs - startMs)} ms`);
     return this.connected(async (pool) => {
       log('connected');
+      // the library gives the timeout to the search for the pool, and again to the connection
+      if (simulation.nowMs - startMs > connectMs) throw new Error(`the connection did not succeed within ${connectMs} ms`);
       const container = await pool.contOpen(LABEL, { mode: 'ro' });
       for (const name of CLASSES[this.factor]) {
         const kv = await container.kv(name, { class: name });
