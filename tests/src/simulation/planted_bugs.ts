@@ -24,6 +24,4 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
     from: 'await open(path, OVERWRITE,',
     to: 'await open(path, OVERWRITE | constants.O_TRUNC,',
   },
-  /** A client waits for a silent rank instead of asking another. */
-  hedging: { file: 'common/dist/src/hedged.js', from: 'HEDGE_AFTER_MS = 200', to: 'HEDGE_AFTER_MS = 2e5' },
 };

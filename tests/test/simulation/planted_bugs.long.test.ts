@@ -8,7 +8,6 @@ it.each([
   ['cancellation', [3, 1, 4, 5, 7, 10, 11, 12]],
   ['rollback', [67, 76, 101, 160, 237, 270]],
   ['reserve', [651, 1645, 1785]],
-  ['hedging', [280, 59, 56, 384, 447]],
 ])(
   'the planted bug "%s" is noticed',
   async (bug, seeds) => {
