@@ -40,7 +40,9 @@ export class AkeyPlan {
       else if (!isHole(claim)) this.planCopies(claim);
     }
     for (const hole of this.needed.filter(isHole)) this.planHole(hole);
-    for (const claims of writes) this.planUnknownCells(claims.filter(({ isCoded, version }) => !isCoded && version.recx));
+    // An encoded stripe stands for partial writes, too.
+    const isPartial = ({ isCoded, isDerived, version }: Claim): boolean => version.recx !== undefined && (!isCoded || isDerived);
+    for (const claims of writes) this.planUnknownCells(claims.filter(isPartial));
   }
 
   /** A torn write is marked corrupt already. */
@@ -86,13 +88,21 @@ export class AkeyPlan {
   private planUnknownCells(write: readonly Claim[]): void {
     const { akey, coded, members } = this;
     const epoch = write[0]?.epoch;
+    const isData = ({ size, isDamaged }: Claim): boolean => size > 0 && !isDamaged;
     if (!coded || epoch === undefined || members.some(({ isParity, horizon }) => isParity && horizon >= epoch)) return;
     for (let lane = 0; lane < coded.code.dataCells; lane++) {
       if (members.some(({ cell, horizon }) => cell === lane && horizon >= epoch)) continue;
       this.torn.add(epoch);
-      const older = akey.claims.filter((claim) => claim.lane === lane && claim.epoch < epoch && claim.size > 0);
-      const unknown = [...older, ...write.filter(({ size }) => size > 0).map((claim) => this.sources.cellAround(claim))];
-      for (const claim of uppermost(unknown.map((one) => ({ ...one, lane, epoch, isCoded: false, isDerived: false })))) {
+      const older = akey.claims.filter((claim) => claim.lane === lane && claim.epoch < epoch && isData(claim));
+      const cells = akey
+        .claimsAt(epoch)
+        .filter(isData)
+        .map((claim) => this.sources.cellAround(claim));
+      const before = cells.flatMap((cell) => (cell.idx > 0n && cell.lane < lane ? [{ ...cell, idx: cell.idx - cell.nr }] : []));
+      const inLane = (claims: Claim[]): Claim[] =>
+        uppermost(claims.map((one) => ({ ...one, lane, epoch, isCoded: false, isDerived: false })));
+      const unknown = outside(inLane([...older, ...before, ...cells]), inLane(cells.filter(({ isCoded }) => isCoded))) as Claim[];
+      for (const claim of unknown) {
         for (const member of members) if (member.takesPartIn(claim)) this.add({ ...claim, member, source: undefined });
       }
     }

@@ -1,7 +1,7 @@
 import { EPOCH_MAX, type Epoch } from '@daos/common';
 
 import { nameOf } from '../ec/restore/settled.js';
-import { ascending, groupBy, newest, punchEpochs, uppermost, type Claim, type Member } from './members.js';
+import { ascending, groupBy, newest, overlaps, punchEpochs, uppermost, type Claim, type Member } from './members.js';
 
 /** The history of a dkey that the members of its group know together, without the modifications after `cut`. */
 export class DkeyUnion {
@@ -97,11 +97,13 @@ export class AkeyUnion {
       for (const other of this.dkey.members) {
         if (!other.age.isComplete || other.age.moment <= holder.horizon || live.get(other)?.some(({ epoch }) => epoch <= last)) continue;
         visible ??= this.visibleAt(EPOCH_MAX);
+        // A data shard drops its cell of a stripe that was overwritten, which the other lanes may not show.
+        const replacing = (live.get(other) ?? []).filter(({ isCoded, size }) => isCoded || size === 0);
+        const isMissed = (claim: Claim): boolean =>
+          other.takesPartIn(claim) && !(claim.isCoded && !other.isParity && replacing.some((newer) => overlaps(newer, claim)));
         // A shard need not keep a hole, so a missing one is no reason to remove data.
         const hasData = visible.some(({ size, epoch }) => size > 0 && epoch <= last);
-        if (
-          visible.some((claim) => claim.member === holder && (claim.size > 0 || !hasData) && !claim.isDamaged && other.takesPartIn(claim))
-        )
+        if (visible.some((claim) => claim.member === holder && (claim.size > 0 || !hasData) && !claim.isDamaged && isMissed(claim)))
           return last + 1n;
       }
     }
