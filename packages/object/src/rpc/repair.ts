@@ -7,7 +7,7 @@ export const OBJ_REPAIR = defineRpc({
   name: 'OBJ_REPAIR',
   module: MODULE,
   version: VERSION,
-  index: 150,
+  index: 170,
   callers: 'anyone',
   request: { head },
   reply: { ...answer, isDone: f.bool, repaired: f.u32, unverified: f.u32, lost: f.u32, ranks: f.array(f.u32) },
