@@ -1,0 +1,200 @@
+import { DaosError, EPOCH_MAX, IodType, isDaosError, type Epoch, type Iod, type UnitOid } from '@daos/common';
+import { seededRandom, type Random } from '@daos/gurt';
+import { seedsOf } from '@daos/gurt/testing';
+import { vosShardExport, vosShardImport, type VosContainer, type VosExported } from '@daos/vos';
+import { vosDkeyDiscard, vosShardOverwrite } from '@daos/vos/internal';
+
+import { dcObjFetch, dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjUpdate, dcObjVerify, type DcObject } from '../../src/dc/index.js';
+import { mergeDkey, type MergedDkey } from '../../src/ds/merge/merge_dkey.js';
+import { EcSystem } from './ec_system.js';
+
+const CELL = 4;
+const RECORDS = 32;
+const DKEY = Buffer.from('d');
+const ALL = { lo: 0n, hi: EPOCH_MAX };
+const KINDS = ['stripe', 'stripe', 'part', 'part', 'part', 'part', 'hole', 'small', 'large', 'akey', 'dkey', 'object'] as const;
+
+const array = (idx: number, nr: number, size = 1): Iod => ({
+  akey: Buffer.from('a'),
+  type: IodType.ARRAY,
+  size,
+  recxs: [{ idx: BigInt(idx), nr: BigInt(nr) }],
+});
+const single = (size: number): Iod => ({ akey: Buffer.from('s'), type: IodType.SINGLE, size, recxs: [] });
+
+/** One group under random modifications, whose shards can go back in time. */
+class Group {
+  readonly obj: DcObject;
+  readonly log: string[];
+  /** The array and the single value after each modification. */
+  readonly states = [[Buffer.alloc(RECORDS).toString('hex'), '']];
+  private readonly images = new Map<number, { moment: Epoch; aggregatedTo: Epoch; parts: VosExported[] }>();
+  private aggregatedTo = 0n;
+
+  constructor(
+    private readonly system: EcSystem,
+    className: string,
+    private readonly random: Random,
+  ) {
+    this.obj = system.open(className, CELL);
+    this.log = [className];
+  }
+
+  async modify(): Promise<void> {
+    const { obj, random, states } = this;
+    const kind = KINDS[random.below(KINDS.length)];
+    const idx = kind === 'stripe' ? 16 * random.below(2) : random.below(RECORDS);
+    const nr = kind === 'stripe' ? 16 : 1 + random.below(Math.min(14, RECORDS - idx));
+    const bytes = Buffer.from(states.at(-1)?.[0] ?? '', 'hex');
+    let value = states.at(-1)?.[1] ?? '';
+    this.log.push(`${kind} ${idx}+${nr}`);
+    if (kind === 'stripe' || kind === 'part')
+      await dcObjUpdate(obj, DKEY, [array(idx, nr)], [bytes.subarray(idx, idx + nr).fill(states.length)]);
+    else if (kind === 'hole') {
+      bytes.fill(0, idx, idx + nr);
+      await dcObjUpdate(obj, DKEY, [array(idx, nr, 0)], [Buffer.alloc(0)]);
+    } else if (kind === 'small' || kind === 'large') {
+      value = String(states.length);
+      const size = kind === 'small' ? 3 : 4099;
+      await dcObjUpdate(obj, DKEY, [single(size)], [Buffer.alloc(size, states.length)]);
+    } else {
+      bytes.fill(0);
+      if (kind !== 'akey') value = '';
+      if (kind === 'akey') await dcObjPunchAkeys(obj, DKEY, [array(0, 0).akey]);
+      else await (kind === 'dkey' ? dcObjPunchDkey(obj, DKEY) : dcObjPunch(obj));
+    }
+    states.push([bytes.toString('hex'), value]);
+  }
+
+  async read(): Promise<string[]> {
+    const [bytes, value] = await dcObjFetch(this.obj, DKEY, [array(0, RECORDS), single(0)], [Buffer.alloc(RECORDS)]);
+    return [Buffer.from(bytes?.data ?? []).toString('hex'), [...new Set(value?.data)].join()];
+  }
+
+  async aggregate(): Promise<void> {
+    const { system, obj } = this;
+    this.log.push('aggregate');
+    this.aggregatedTo = await this.now();
+    for (const { rank } of obj.placesOf(0)) await system.encoderOf(obj, rank)(this.aggregatedTo);
+    await system.settled();
+    for (const { rank } of obj.placesOf(0)) await system.aggregate(rank, this.aggregatedTo);
+  }
+
+  async takeImage(shard: number): Promise<void> {
+    this.log.push(`image of cell ${this.obj.erasure?.cellAt(DKEY, shard) ?? shard}`);
+    const moment = await this.now();
+    const parts: VosExported[] = [];
+    for (let anchor; parts.length === 0 || anchor; anchor = parts.at(-1)?.next) {
+      parts.push(await vosShardExport(this.vos(shard), { ...this.where(shard), epr: ALL, ...(anchor && { anchor }) }));
+    }
+    this.images.set(shard, { moment, aggregatedTo: this.aggregatedTo, parts });
+  }
+
+  async restore(): Promise<void> {
+    this.log.push('restore');
+    await this.system.settled();
+    for (const [shard, { parts }] of this.images) {
+      await this.vos(shard).discard(ALL, this.where(shard).oid);
+      for (const part of parts) await vosShardImport(this.vos(shard), this.where(shard).oid, part);
+    }
+  }
+
+  /** Fails with DER_CANCELED after `stepsMax` modifications. */
+  async merge(isRepair: boolean, stepsMax = Infinity): Promise<MergedDkey> {
+    let steps = 0;
+    const modified = (shard: number): VosContainer => {
+      if (steps++ >= stepsMax) throw new DaosError('CANCELED', 'interrupted');
+      return this.vos(shard);
+    };
+    const latest = { moment: EPOCH_MAX, aggregatedTo: this.aggregatedTo, isComplete: !isRepair };
+    return mergeDkey(
+      {
+        unit: this.where(0).oid,
+        flavours: this.obj.flavours,
+        cellRecords: CELL,
+        snapshots: [],
+        shards: this.obj.placesOf(0).map(({ shard }) => ({ shard, ...latest, ...(!isRepair && this.images.get(shard)) })),
+        repairsUpTo: isRepair ? await this.now() : undefined,
+        read: (shard, request) => vosShardExport(this.vos(shard), { ...this.where(shard), ...request }),
+        write: async (shard, part) => void (await vosShardOverwrite(modified(shard), this.where(shard).oid, part)),
+        discardAfter: (shard, dkey, epoch) =>
+          vosDkeyDiscard(modified(shard), { ...this.where(shard), epr: { ...ALL, lo: epoch + 1n } }, dkey),
+        deleteAkey: async (shard, dkey, akey) => void (await modified(shard).keyDelete({ ...this.where(shard), dkey, akey })),
+      },
+      DKEY,
+    );
+  }
+
+  async remove(): Promise<void> {
+    for (const { shard } of this.obj.placesOf(0)) await this.vos(shard).discard(ALL, this.where(shard).oid);
+  }
+
+  private async now(): Promise<Epoch> {
+    await this.system.settled();
+    return this.system.targets.clockOf(0).get();
+  }
+
+  private vos(shard: number): VosContainer {
+    return this.system.targets.at(this.obj.placesOf(0)[shard]?.rank ?? -1).container;
+  }
+
+  private where(shard: number): { oid: UnitOid; flavours: DcObject['flavours'] } {
+    return { oid: { oid: this.obj.oid, shard, layoutVersion: this.obj.cont.objectVersion }, flavours: this.obj.flavours };
+  }
+}
+
+describe('merging the shards of a dkey', () => {
+  let system: EcSystem;
+  beforeAll(async () => void (system = await EcSystem.start(6)));
+  afterAll(() => system.stop());
+
+  async function withGroup(seed: number, classes: readonly string[], test: (group: Group, random: Random) => Promise<void>): Promise<void> {
+    const random = seededRandom(seed);
+    const group = new Group(system, classes[seed % classes.length] as string, random);
+    await test(group, random).catch((error: unknown) => {
+      throw new Error(`${group.log.join(', ')}: ${String(error)}`);
+    });
+    await group.remove();
+  }
+
+  it.each(seedsOf('ec/merge', 16))('gives images of different moments a whole version or an error (seed %i)', (seed) =>
+    withGroup(seed, ['EC_2P1G1', 'EC_2P2G1', 'EC_2P1G1', 'EC_4P2G1'], async (group, random) => {
+      const { groupSize, allowedFailures } = group.obj.objectClass;
+      const shards = Array.from({ length: groupSize }, (_, shard) => shard);
+      const ends: number[] = [];
+      for (let phases = 2 + random.below(groupSize - 1); phases > 0; phases--) {
+        for (let count = random.below(4); count > 0; count--) await group.modify();
+        if (random.below(3) === 0) await group.aggregate();
+        ends.push(group.states.length - 1);
+        if (phases > 1) await group.takeImage(shards.splice(random.below(shards.length), 1)[0] as number);
+      }
+      await group.restore();
+      await group.merge(false, random.below(3)).catch((error: unknown) => expect(isDaosError(error, 'CANCELED')).toBe(true));
+      const { isLost } = await group.merge(false);
+      expect(await group.merge(false)).toMatchObject({ isLost, changed: [] });
+      const isTolerated = (ends[allowedFailures] ?? ends.at(-1)) === ends.at(-1);
+      if (isLost) {
+        expect([isTolerated, group.log.includes('aggregate')]).toEqual([false, true]);
+        return expect(dcObjVerify(group.obj)).rejects.toThrow(/CSUM|DATA_LOSS/);
+      }
+      const allowed = group.states.slice(isTolerated ? -1 : ends[0]);
+      for (const [akey, value] of (await group.read()).entries()) expect(allowed.map((state) => state[akey])).toContain(value);
+      await dcObjVerify(group.obj);
+    }),
+  );
+
+  it.each(seedsOf('ec/merge', 8))('repairs a shard that has missed some modifications and received later ones (seed %i)', (seed) =>
+    withGroup(seed, ['EC_2P1G1', 'RP_2G1', 'EC_2P2G1', 'RP_3G1'], async (group, random) => {
+      const shard = random.below(group.obj.objectClass.groupSize);
+      for (let step = 0; step < 6; step++) {
+        if (step === 2) await group.takeImage(shard);
+        if (step === 4) await group.restore();
+        await group.modify();
+      }
+      const { isLost, changed } = await group.merge(true);
+      expect([isLost, changed.filter((one) => one !== shard), await group.read()]).toEqual([false, [], group.states.at(-1)]);
+      expect(await group.merge(true)).toMatchObject({ changed: [] });
+      await dcObjVerify(group.obj);
+    }),
+  );
+});
