@@ -45,7 +45,7 @@ describe('three servers that are restored from images of different moments', () 
 
   const write = (label: string, version: number) =>
     withContainer(label, async (container) => {
-      const kv = await container.kv('store', label === 'coded' ? { oclass: 'EC_2P1G1' } : {});
+      const kv = await container.kv('store', label === 'coded' ? { class: 'EC_2P1G1' } : {});
       for (const key of KEYS) await kv.put(key, valueOf(version));
     });
 
@@ -108,11 +108,14 @@ describe('three servers that are restored from images of different moments', () 
   it('serve the newest state after the command, or fail for a container that it has listed', async () => {
     const output = await (await Runbook.read(() => temp)).follow('Servers were restored from images');
     await started;
-    expect(/Unhealthy containers of pool tank: (.*)/.exec(output)?.[1]?.split(', ').sort()).toEqual(['coded', 'double']);
+    const listed = /Unhealthy containers of pool tank: (.*)/.exec(output)?.[1]?.split(', ') ?? [];
+    expect(listed).toContain('coded');
+    // If its only group is on the two older servers, no image has a trace of the last writes.
+    if (!listed.includes('double')) expect(await versionsIn('double')).toEqual([1]);
     expect(await run('dmg', 'system get-attr image')).toMatch(/image +2/);
     expect([await versionsIn('triple'), await versionsIn('idle')]).toEqual([[2], [0]]);
     for (const label of ['triple', 'idle']) await run('daos', `container check tank ${label}`);
-    for (const label of ['coded', 'double']) await expect(versionsIn(label)).rejects.toMatchObject({ der: 'RF' });
+    for (const label of listed) await expect(versionsIn(label)).rejects.toMatchObject({ der: 'RF' });
   });
 
   it('have replicas that agree in a container that is set healthy, and nothing more to accept', async () => {
