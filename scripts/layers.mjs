@@ -13,7 +13,8 @@ const SERVICES = ['security', 'mgmt', 'pool', 'container', 'dtx', 'object', 'reb
 const halves = (half) => SERVICES.map((service) => `${service}/${half}`);
 const RPC = halves('rpc');
 const DC = [...L2, 'placement', ...RPC, ...halves('dc')];
-const DS = [...L4, ...RPC, ...halves('dc'), ...halves('ds'), 'pool/internal'];
+const DS_INTERNAL = ['pool', 'container', 'dtx', 'object'].map((service) => `${service}/internal`);
+const DS = [...L4, ...RPC, ...halves('dc'), ...halves('ds'), ...DS_INTERNAL];
 const CLIENT = [...DC, 'client', 'dfs', 'control', 's3'];
 
 /** Folder -> names after `@daos/` that its sources may import. Only tests, which this does not bind, import `simulation`. */
@@ -64,7 +65,7 @@ export const MAY_IMPORT = {
 export const IMPORTABLE = [
   ...L4,
   ...SERVICES.flatMap((s) => [`${s}/rpc`, `${s}/dc`, `${s}/ds`]),
-  'pool/internal',
+  ...DS_INTERNAL,
   'client',
   'dfs',
   'control',
