@@ -157,7 +157,7 @@ describe('merging the shards of a dkey', () => {
     await group.remove();
   }
 
-  it.each(seedsOf('ec/merge', 16))('gives images of different moments a whole version or an error (seed %i)', (seed) =>
+  it.each([...seedsOf('ec/merge', 16), 78])('gives images of different moments a whole version or an error (seed %i)', (seed) =>
     withGroup(seed, ['EC_2P1G1', 'EC_2P2G1', 'EC_2P1G1', 'EC_4P2G1'], async (group, random) => {
       const { groupSize, allowedFailures } = group.obj.objectClass;
       const shards = Array.from({ length: groupSize }, (_, shard) => shard);

@@ -88,7 +88,11 @@ export class MissingMarks {
     for (const epoch of this.dkey.punches) {
       if (epoch <= this.plan.dkey.cut && isAliveAt(epoch)) logs.find(({ punches }) => punches.includes(epoch))?.punch(epoch);
     }
-    for (const epoch of added) if (!isAliveAt(epoch) && !writes.has(epoch)) this.dkey.punch(epoch);
+    // With a punch that the member had missed, one of its own later punches may turn out to be that of the last akey.
+    const later = logs
+      .flatMap(({ punches }) => punches)
+      .filter((epoch) => epoch > (added[0] ?? epoch) && epoch <= this.plan.dkey.cut && !this.dkey.punches.includes(epoch));
+    for (const epoch of ascending([...added, ...later])) if (!isAliveAt(epoch) && !writes.has(epoch)) this.dkey.punch(epoch);
   }
 
   private addCreations(plan: AkeyPlan, own: Log): void {
