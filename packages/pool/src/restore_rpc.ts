@@ -1,7 +1,7 @@
 // The acceptance of a rollback, between the engines of a pool. None of this exists in DAOS; see docs/restore.md.
 import { defineRpc, f, type MessageOf } from '@daos/cart';
 
-const pool = { module: 2, version: 7, callers: 'servers' } as const;
+const pool = { module: 2, version: 7 } as const;
 const marks = f.array(f.struct({ rank: f.u32, mark: f.u64 }));
 
 const image = {
@@ -35,6 +35,7 @@ export const POOL_RESTORE_SURVEY = defineRpc({
   ...pool,
   name: 'POOL_RESTORE_SURVEY',
   index: 108,
+  callers: 'servers',
   request: { pool: f.uuid, mapVersion: f.u32, witnessed: f.u64, fences: f.bool },
   reply: image,
 });
@@ -63,18 +64,27 @@ export const POOL_RESTORE_BEGIN = defineRpc({
   ...pool,
   name: 'POOL_RESTORE_BEGIN',
   index: 109,
+  callers: 'servers',
   request: { pool: f.uuid, absentRanks: f.array(f.u32) },
   reply: {},
 });
 
 /** Fences a rank, and destroys its service replica. */
-export const POOL_RESTORE_FENCE = defineRpc({ ...pool, name: 'POOL_RESTORE_FENCE', index: 110, request: { pool: f.uuid }, reply: {} });
+export const POOL_RESTORE_FENCE = defineRpc({
+  ...pool,
+  name: 'POOL_RESTORE_FENCE',
+  index: 110,
+  callers: 'servers',
+  request: { pool: f.uuid },
+  reply: {},
+});
 
 /** Lifts the fence. The rank's storage is current from then on; if it is excluded, a reintegration refills it as usual. */
 export const POOL_RESTORE_RELEASE = defineRpc({
   ...pool,
   name: 'POOL_RESTORE_RELEASE',
   index: 111,
+  callers: 'servers',
   request: { pool: f.uuid },
   reply: {},
 });
@@ -84,6 +94,7 @@ export const POOL_RESTORE_ACCEPT = defineRpc({
   ...pool,
   name: 'POOL_RESTORE_ACCEPT',
   index: 112,
+  callers: 'servers',
   request: { pool: f.uuid, absentRanks: f.array(f.u32) },
   reply: {},
 });
