@@ -42,11 +42,16 @@ function planUpTo(members: readonly Member[], cut: Epoch, { snapshots, coded }: 
 /** All writes that are visible at the cut are known if a parity shard, or every data shard, has received and kept them. */
 function isWitnessed({ members, cut }: DkeyUnion, { coded, snapshots }: PlanRules): boolean {
   const last = newest(
-    members.flatMap(({ epochs }) => epochs),
+    members.flatMap((member) => [...member.epochs, ...akeyCreations(member)]),
     cut,
   );
   const witnesses = members.filter((member) => member.age.isComplete && member.knows(last) && hasKept(member, cut, last, snapshots));
   return witnesses.some(({ isParity }) => isParity) || witnesses.length === coded?.code.dataCells;
+}
+
+/** The creation of an akey proves a write, even if aggregation has removed its value. */
+function akeyCreations({ settled }: Member): Epoch[] {
+  return [...settled.akeys.values()].flatMap(({ events }) => [...events].flatMap(([epoch, { isMade }]) => (isMade ? [epoch] : [])));
 }
 
 /** Whether aggregation has left the member's state at the cut alone. `last`: the newest modification of that state. */
