@@ -1,4 +1,4 @@
-import type { Epoch } from '@daos/common';
+import { EPOCH_MAX, type Epoch } from '@daos/common';
 import type { VosMark } from '@daos/vos';
 import { MINOR_REPLAY } from '@daos/vos/internal';
 
@@ -88,10 +88,12 @@ export class MissingMarks {
     for (const epoch of this.dkey.punches) {
       if (epoch <= this.plan.dkey.cut && isAliveAt(epoch)) logs.find(({ punches }) => punches.includes(epoch))?.punch(epoch);
     }
-    // With a punch that the member had missed, one of its own later punches may turn out to be that of the last akey.
+    // After a modification that the member had missed, one of its own punches may turn out to be that of the last akey.
+    const filled = this.plan.akeys.flatMap(({ fills }) => fills).flatMap(({ member, epoch }) => (member === this.member ? [epoch] : []));
+    const [firstMissed = EPOCH_MAX] = ascending([...added, ...filled]);
     const later = logs
       .flatMap(({ punches }) => punches)
-      .filter((epoch) => epoch > (added[0] ?? epoch) && epoch <= this.plan.dkey.cut && !this.dkey.punches.includes(epoch));
+      .filter((epoch) => epoch > firstMissed && epoch <= this.plan.dkey.cut && !this.dkey.punches.includes(epoch));
     for (const epoch of ascending([...added, ...later])) if (!isAliveAt(epoch) && !writes.has(epoch)) this.dkey.punch(epoch);
   }
 
