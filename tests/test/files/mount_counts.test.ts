@@ -8,6 +8,7 @@ import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
 
 const FILES = 400;
 const DIRECTORIES = 10;
+const RUNS_MAX = 20;
 const obstacle = mountObstacle();
 
 (obstacle === undefined ? describe : describe.skip)(`the object RPCs of a mount${obstacle ? `: not here, ${obstacle}` : ''}`, () => {
@@ -35,10 +36,20 @@ const obstacle = mountObstacle();
     return { commits: after.commits - before.commits, reads: after.reads - before.reads };
   }
 
-  /** A mount also has periodic work, which cannot fall into each of several runs. */
-  async function leastCostOf(script: string): Promise<{ commits: number; reads: number }> {
-    const costs = [await costOf(script), await costOf(script), await costOf(script)];
-    return { commits: Math.min(...costs.map(({ commits }) => commits)), reads: Math.min(...costs.map(({ reads }) => reads)) };
+  /** Each mount also has periodic work, so the script is repeated until some run is free of it. */
+  async function expectLeastCost(script: string, expected: { commits: number; reads: number }): Promise<void> {
+    let least = await costOf(script);
+    for (let run = 1; run < RUNS_MAX && (least.commits > expected.commits || least.reads > expected.reads); run++) {
+      const { commits, reads } = await costOf(script);
+      least = { commits: Math.min(least.commits, commits), reads: Math.min(least.reads, reads) };
+    }
+    expect(least).toEqual(expected);
+  }
+
+  async function unmountAllBut(kept: number): Promise<void> {
+    const ending = mounts.splice(kept);
+    for (const one of ending) one.kill('SIGINT');
+    await Promise.all(ending.map(ended));
   }
 
   beforeAll(async () => {
@@ -52,8 +63,7 @@ const obstacle = mountObstacle();
     await Promise.all([mount('default'), mount('async', '--async')]);
   });
   afterAll(async () => {
-    for (const one of mounts) one.kill('SIGINT');
-    await Promise.all(mounts.map(ended));
+    await unmountAllBut(0);
     await temp.remove();
   });
 
@@ -88,18 +98,20 @@ const obstacle = mountObstacle();
   });
 
   itWith('git')("for a repeated git status are none, besides the two commits of git's lock file", async () => {
+    await unmountAllBut(1);
     await shell(`mkdir default/git; cd default/git; tar xf ../../tree.tar; git init -q; git add tree/d1
       git -c user.name=test -c user.email=test@example.com commit -qm test; sleep 1; git status; git status`);
-    expect(await leastCostOf('git -C default/git --no-optional-locks status')).toEqual({ commits: 0, reads: 0 });
-    expect(await leastCostOf('git -C default/git status')).toEqual({ commits: 2, reads: 0 });
+    await expectLeastCost('git -C default/git --no-optional-locks status', { commits: 0, reads: 0 });
+    await expectLeastCost('git -C default/git status', { commits: 2, reads: 0 });
   });
 
   it('for a first listing grow with the directories, not with the files, and are none for the second', async () => {
     await shell('mkdir default/listed; tar xf tree.tar -C default/listed');
+    await unmountAllBut(0);
     await mount('fresh');
     const { reads } = await costOf('ls -lR fresh/listed');
     expect(reads).toBeGreaterThan(DIRECTORIES);
     expect(reads).toBeLessThan(8 * DIRECTORIES);
-    expect(await leastCostOf('ls -lR fresh/listed; ! test -e fresh/listed/tree/missing')).toEqual({ commits: 0, reads: 0 });
+    await expectLeastCost('ls -lR fresh/listed; ! test -e fresh/listed/tree/missing', { commits: 0, reads: 0 });
   });
 });
