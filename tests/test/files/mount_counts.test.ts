@@ -8,9 +8,7 @@ import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
 
 const FILES = 400;
 const DIRECTORIES = 10;
-const RUNS_MAX = 20;
-/** The timers of the mounts cause about one request in this time, however few files a slow host has written. */
-const PERIOD_MS = 500;
+const RUNS_MAX = 3;
 const obstacle = mountObstacle();
 
 (obstacle === undefined ? describe : describe.skip)(`the object RPCs of a mount${obstacle ? `: not here, ${obstacle}` : ''}`, () => {
@@ -73,12 +71,10 @@ const obstacle = mountObstacle();
     ['default', 1, 1.5],
     ['async', 0, 0.1],
   ])('for tar x in %s mode are more than %d and at most %d commits per file', async (mode, least, most) => {
-    const started = performance.now();
     const { commits, reads } = await costOf(`mkdir ${mode}/${mode}; tar xf tree.tar -C ${mode}/${mode}; sync ${mode}`);
     expect(commits / FILES).toBeGreaterThan(least);
-    const periodic = (performance.now() - started) / PERIOD_MS;
-    expect((commits - periodic) / FILES).toBeLessThanOrEqual(most);
-    expect((reads - periodic) / FILES).toBeLessThan(0.1);
+    expect(commits / FILES).toBeLessThanOrEqual(most);
+    expect(reads / FILES).toBeLessThan(0.1);
     await shell(`diff -r tree default/${mode}/tree; diff -r tree async/${mode}/tree`);
   });
 
