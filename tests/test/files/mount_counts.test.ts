@@ -60,7 +60,8 @@ const obstacle = mountObstacle();
       writeFileSync(join(directory, `f${i}`), `${i} `.repeat(10 * i));
     }
     await shell('tar cf tree.tar tree');
-    await Promise.all([mount('default'), mount('async', '--async')]);
+    await mount('default');
+    await mount('async', '--async');
   });
   afterAll(async () => {
     await unmountAllBut(0);
