@@ -97,6 +97,15 @@ export const CONT_OID_ALLOC = defineServiceRpc({
   request: { ...opened, count: f.u64 },
   reply: { first: f.u64 },
 });
+/** Not in DAOS: allocates one ID, and reports whether the pool has bounded arrays. */
+export const CONT_FILE_OID_ALLOC = defineServiceRpc({
+  ...cont,
+  name: 'CONT_FILE_OID_ALLOC',
+  index: 140,
+  callers: 'anyone',
+  request: opened,
+  reply: { lo: f.u64, hasBounds: f.bool },
+});
 export const CONT_ATTR_LIST = defineServiceRpc({
   ...cont,
   name: 'CONT_ATTR_LIST',

@@ -46,7 +46,7 @@ export class FileSystem {
   ) {
     this.metrics = container.fileMetrics;
     this.oids = new OidAllocator(
-      () => container.allocOids(1),
+      () => container.allocFileOids?.() ?? container.allocOids(1),
       undefined,
       () => container.handleId,
     );

@@ -231,6 +231,9 @@ export const POOL_TGT_UPGRADE = defineRpc({
   reply: {},
 });
 
+/** Succeeds on an engine that supports bounded arrays. */
+export const POOL_TGT_BOUNDS = defineRpc({ ...pool, name: 'POOL_TGT_BOUNDS', index: 140, callers: 'servers', request: {}, reply: {} });
+
 export const POOL_PROP_GET = defineServiceRpc({
   ...pool,
   name: 'POOL_PROP_GET',

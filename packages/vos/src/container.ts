@@ -150,6 +150,10 @@ export class ContainerHandle implements VosContainer {
     return this.open().queries.life(oid, epoch);
   }
 
+  mayBePunchedSince(oid: UnitOid, since: Epoch): boolean {
+    return this.open().queries.mayBePunchedSince(oid, since);
+  }
+
   dtxCheckRead(read: VosDtxRead, handle: DtxHandle): Promise<void> {
     try {
       return this.open().readChecks.run(read, handle);

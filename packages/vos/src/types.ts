@@ -346,6 +346,8 @@ export interface VosObjects {
   queryKey(request: VosQuery, handle?: DtxHandle): VosQueryResult;
   /** DER_INPROGRESS when it depends on a transaction that is not decided. */
   objectLife(oid: UnitOid, epoch: Epoch): VosObjectLife;
+  /** False if the object as a whole has certainly no punch after an epoch, not even an undecided or aggregated one. It never waits. */
+  mayBePunchedSince?(oid: UnitOid, since: Epoch): boolean;
   /**
    * Makes sure that what a transaction has read is as it was, and notes that it is read at the transaction's epoch. DER_TX_RESTART when
    * something of it is newer than `since`, or may have been aggregated; DER_INPROGRESS when that depends on another transaction, which the

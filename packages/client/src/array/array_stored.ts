@@ -1,6 +1,6 @@
 import { QueryFlag, type Epoch, type Recx } from '@daos/common';
 import {
-  dcObjListDkeys,
+  dcObjDkeysFrom,
   dcObjListRecxs,
   dcObjQueryKey,
   forEachBounded,
@@ -74,12 +74,6 @@ export async function countStored(dc: DcObject, chunkSize: number, size: bigint,
 /** Numbers of the chunks that hold anything, from 1 on; undefined: there are too many. */
 async function listChunks(dc: DcObject, options: ObjOptions): Promise<bigint[] | undefined> {
   const chunks: bigint[] = [];
-  let anchor: Uint8Array | undefined;
-  do {
-    const page = await dcObjListDkeys(dc, { ...options, limit: CHUNKS_PER_PAGE, ...(anchor && { anchor }) });
-    chunks.push(...page.items.map((key) => integerKeyValue(key)).filter((number) => number > 0n));
-    anchor = page.next;
-    if (chunks.length > CHUNKS_LISTED_MAX) return undefined;
-  } while (anchor);
+  for await (const chunk of dcObjDkeysFrom(dc, 1n, options, CHUNKS_PER_PAGE)) if (chunks.push(chunk) > CHUNKS_LISTED_MAX) return undefined;
   return chunks;
 }

@@ -11,9 +11,9 @@ import {
   type ObjectId,
   type Uuid,
 } from '@daos/common';
-import { dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
+import { dcContAllocFileOids, dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
-import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession } from '@daos/object/dc';
+import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession, withBoundMark } from '@daos/object/dc';
 import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
 
 import { ARRAY_AKEY } from '../array/array_cells.js';
@@ -105,6 +105,12 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   async allocOids(count: number, options?: OpOptions): Promise<bigint> {
     this.check();
     return dcContAllocOids(this.dc, count, options);
+  }
+
+  async allocFileOids(options?: OpOptions): Promise<bigint> {
+    this.check();
+    const { lo, hasBounds } = await dcContAllocFileOids(this.dc, options);
+    return hasBounds ? withBoundMark(this.dc.uuid, lo) : lo;
   }
 
   generateOid(user: ObjectId, type: number, create: ObjectCreateOptions = {}): ObjectId {

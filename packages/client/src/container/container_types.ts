@@ -191,6 +191,11 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
    * system that was restored from a backup allocates it again.
    */
   allocOids(count: number, options?: OpOptions): Promise<bigint>;
+  /**
+   * As `allocOids(1)`. Where the pool supports it, byte arrays with this `lo` are bounded: their size, truncation and removal involve only
+   * the groups that they have grown into, and their dkey 0 is reserved.
+   */
+  allocFileOids?(options?: OpOptions): Promise<bigint>;
   /** Encodes type, class and group count into the upper half of `hi`. `type`: DAOS_OT_* number. */
   generateOid(user: ObjectId, type: number, create?: ObjectCreateOptions): ObjectId;
   /** The key-value store of this name, the same one for all programs. The first one who asks makes it. DER_INVAL when an array has the name. */

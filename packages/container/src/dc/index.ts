@@ -4,6 +4,7 @@ export { dcContClose, dcContCreate, dcContDestroy, dcContFilter, dcContList, dcC
 export { dcContGlobal2Local, dcContLocal2Global } from './global_handle.js';
 export {
   dcContAggregate,
+  dcContAllocFileOids,
   dcContAllocOids,
   dcContCreateSnapshot,
   dcContDeleteAcl,

@@ -6,6 +6,7 @@ import {
   CONT_ACL_DELETE,
   CONT_ACL_UPDATE,
   CONT_EPOCH_AGGREGATE,
+  CONT_FILE_OID_ALLOC,
   CONT_OID_ALLOC,
   CONT_PROP_SET,
   CONT_QUERY,
@@ -50,6 +51,16 @@ export async function dcContDeleteAcl(cont: DcCont, principal: string, options: 
 export async function dcContAllocOids(cont: DcCont, count: number, options: DcOptions = {}): Promise<bigint> {
   if (!Number.isSafeInteger(count) || count < 1) throw new DaosError('INVAL', `cannot allocate ${count} object ids`);
   return (await contCall(cont, CONT_OID_ALLOC, { count: BigInt(count) }, options)).first;
+}
+
+/** One `lo` value, and whether the pool has bounded arrays. */
+export async function dcContAllocFileOids(cont: DcCont, options: DcOptions = {}): Promise<{ lo: bigint; hasBounds: boolean }> {
+  try {
+    return await contCall(cont, CONT_FILE_OID_ALLOC, {}, options);
+  } catch (error) {
+    if (!isDaosError(error, 'UNREG')) throw error;
+    return { lo: await dcContAllocOids(cont, 1, options), hasBounds: false };
+  }
 }
 
 /** Keeps the present state readable; returns its epoch. DER_NO_PERM without write access, DER_EXIST or DER_INVAL for the name. */

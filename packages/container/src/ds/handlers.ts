@@ -1,5 +1,5 @@
 import { assert } from '@daos/gurt';
-import { checkPoolHandle, servePoolRpc, type PoolService, type PoolSystem, type ServiceContext } from '@daos/pool/ds';
+import { checkPoolHandle, poolHasBounds, servePoolRpc, type PoolService, type PoolSystem, type ServiceContext } from '@daos/pool/ds';
 import { propsFromWire, propsToWire } from '@daos/pool/rpc';
 
 import {
@@ -14,6 +14,7 @@ import {
   CONT_DESTROY,
   CONT_DESTROY_BYLABEL,
   CONT_EPOCH_AGGREGATE,
+  CONT_FILE_OID_ALLOC,
   CONT_OID_ALLOC,
   CONT_OPEN,
   CONT_OPEN_CELLS,
@@ -158,6 +159,9 @@ function serveMetadata(system: PoolSystem, of: FindContService): void {
   servePoolRpc(system, CONT_ACL_DELETE, async (context) => {
     await contDeleteAcl(of(context), context.request, ref(context), context.body.principal);
     return { body: {} };
+  });
+  servePoolRpc(system, CONT_FILE_OID_ALLOC, async (context) => {
+    return { body: { lo: await contAllocOids(of(context), ref(context), 1n), hasBounds: await poolHasBounds(system, context.service) } };
   });
   servePoolRpc(system, CONT_OID_ALLOC, async (context) => {
     return { body: { first: await contAllocOids(of(context), ref(context), context.body.count) } };

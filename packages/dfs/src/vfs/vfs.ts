@@ -13,6 +13,7 @@ import { Data, VfsFile } from './ops/data.js';
 import { listDirectory, prefetch } from './ops/listing.js';
 import { Names, checkName, type RenameMode } from './ops/names.js';
 import { Removals } from './ops/removals.js';
+import { reach } from './store/reach.js';
 import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, Unstored, VfsOptions, WriteMode } from './types.js';
 import type { View } from './view.js';
@@ -231,6 +232,7 @@ export class Vfs {
     const { store } = this.options;
     await this.context.fence(node);
     await this.data.modify(node, 'fallocate', async () => {
+      await reach(store, node.inode, offset + length);
       if (how.clears) await store.array(node.inode).clear({ idx: offset, nr: length });
       if (!how.keepsSize) await store.array(node.inode).grow(offset + length);
     });

@@ -1,3 +1,4 @@
+export { withBoundMark } from '../bound.js';
 export { TX_OPS_MAX } from '../rpc.js';
 export { forEachBounded } from './bounded.js';
 export {

@@ -32,7 +32,7 @@ export async function dcObjUpdate(
   checkUpdate(obj, dkey, iods, values, options.flags ?? 0);
   if (options.tx) return txUpdate(options.tx, obj, dkey, iods, values, options);
   const epoch = obj.erasure
-    ? await modifyInTx(obj, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }))
+    ? await modifyInTx(obj, dkey, options, (tx) => txUpdate(tx, obj, dkey, iods, values, { ...options, tx }))
     : await callModifying(new Update(obj, dkey, iods, values, options), dkey);
   options.inSession?.(epoch);
 }

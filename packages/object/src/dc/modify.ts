@@ -2,6 +2,7 @@ import type { RpcDef } from '@daos/cart';
 import type { Epoch } from '@daos/common';
 
 import { ObjFlag, type ReplicatedRpc, type ObjAnswer, type ObjHead } from '../rpc.js';
+import { BoundGuard } from './bound/guard.js';
 import { MovingRoute, type ModifyRoute } from './replicas.js';
 import type { DcObject } from './object.js';
 import { callRetrying, type ObjOptions, type ShardCall } from './retry.js';
@@ -32,7 +33,7 @@ export interface Modification<Req> {
 export async function callModifying<Req extends object>(modification: Modification<Req>, dkey?: Uint8Array): Promise<Epoch> {
   const { obj } = modification;
   const route = obj.isRedundant ? obj.leaderRoute(modification.group, dkey) : undefined;
-  const { output } = await callRetrying(new ModifyingCall(modification, obj.cont.pool.map.version, route));
+  const { output } = await callRetrying(new ModifyingCall(modification, obj.cont.pool.map.version, route, BoundGuard.of(obj, dkey)));
   if (route) obj.written();
   return output.epoch;
 }
@@ -53,6 +54,7 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
     /** Of the first attempt. Leases do not outlast it. */
     private readonly mapVersion: number,
     readonly route: ModifyRoute | undefined,
+    readonly guard: BoundGuard | undefined,
   ) {
     this.rpc = route ? modification.replicas.lead : modification.rpc;
     this.obj = modification.obj;
@@ -61,14 +63,16 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
     this.data = modification.data;
     const { options, notAfter } = modification;
     this.flags =
-      (notAfter === undefined ? 0 : ObjFlag.NOT_AFTER) | (options.inSession ? ObjFlag.IN_SESSION | (options.sessionFlags ?? 0) : 0);
+      (guard ? ObjFlag.KEEPS_BOUNDS : 0) |
+      (notAfter === undefined ? 0 : ObjFlag.NOT_AFTER) |
+      (options.inSession ? ObjFlag.IN_SESSION | (options.sessionFlags ?? 0) : 0);
     this.options = notAfter === undefined ? options : { signal: options.signal, timeoutMs: options.timeoutMs, epoch: notAfter };
   }
 
   /** A group that moves is written where it is and where it goes; that may begin between two attempts. */
   present(): ShardCall<Req, ObjAnswer> {
     if (this.route || !this.obj.isMoving(this.group)) return this;
-    return new ModifyingCall(this.modification, this.mapVersion, new MovingRoute(this.obj, this.group));
+    return new ModifyingCall(this.modification, this.mapVersion, new MovingRoute(this.obj, this.group), this.guard);
   }
 
   make(head: ObjHead): Req {

@@ -17,6 +17,7 @@ import {
 import type { DcCont } from '@daos/container/dc';
 import { layoutGroup, type ShardPlace } from '@daos/placement';
 
+import { BOUND_DKEY, FIRST_BOUND, FIRST_DKEY, NO_BOUND, encodeChunk, isBounded } from '../bound.js';
 import type { ObjHead } from '../rpc.js';
 import { LeaderRoute, ReadRoute, addressOf, leaderOf, type ReplicaSource } from './replicas.js';
 import { clientIdOf, requestHead, type HeadParts } from './head.js';
@@ -49,6 +50,8 @@ export class DcObject implements ShardTarget {
   readonly isRedundant: boolean;
   /** How values are spread over the shards of a group, in a class with erasure code. */
   readonly erasure: Erasure | undefined;
+  /** It is an array whose first group keeps a bound on its chunks. */
+  readonly isBounded: boolean;
   private readonly client: Uuid;
   private cached: CachedLayout | undefined;
   private name: string | undefined;
@@ -75,6 +78,7 @@ export class DcObject implements ShardTarget {
     }
     if (cont.redundancyFactor > 0) objectIdCheckRedundancy(oid, cont.redundancyFactor);
     this.isRedundant = this.objectClass.groupSize > 1;
+    this.isBounded = isBounded(cont.uuid, oid);
     this.client = clientIdOf(cont);
   }
 
@@ -98,7 +102,20 @@ export class DcObject implements ShardTarget {
   /** Group that holds a dkey. */
   groupOf(dkey: Uint8Array): number {
     const { groupCount } = this.current().layout;
-    return groupCount === 1 ? 0 : dkeyToGroup(this.type, dkey, groupCount);
+    return groupCount === 1 ? 0 : dkeyToGroup(this.type, this.isBounded && BOUND_DKEY.equals(dkey) ? FIRST_DKEY : dkey, groupCount);
+  }
+
+  /** The groups of an array's chunks up to a bound; by default all groups. */
+  groupsWithin(bound = NO_BOUND): number[] {
+    const { groupCount } = this;
+    if (bound >= groupCount) return Array.from({ length: groupCount }, (_, group) => group);
+    if (bound === FIRST_BOUND) return [this.groupOf(FIRST_DKEY)];
+    return [...new Set(Array.from({ length: Number(bound) }, (_, i) => this.groupOf(encodeChunk(BigInt(i + 1)))))];
+  }
+
+  /** For the reads that complete a modification, which its caller may have closed the object after. */
+  reopened(): DcObject {
+    return this.closed ? new DcObject(this.cont, this.oid, false) : this;
   }
 
   /**

@@ -13,7 +13,7 @@ import type { ObjIoOptions } from './io.js';
 import { callModifying } from './modify.js';
 import type { DcObject } from './object.js';
 import type { ObjOptions } from './retry.js';
-import { txPunchKeys, txPunchObject, txPunchWritten } from './tx/modify.js';
+import { txPunchBounded, txPunchKeys, txPunchObject, txPunchWritten } from './tx/modify.js';
 import { DcTx } from './tx/tx.js';
 import { checkAkey, checkDkey, checkPunchFlags } from './validate.js';
 
@@ -21,7 +21,8 @@ import { checkAkey, checkDkey, checkPunchFlags } from './validate.js';
 export async function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promise<void> {
   obj.check(true);
   if (options.tx) {
-    txPunchObject(options.tx, obj);
+    if (obj.isBounded) txPunchBounded(options.tx, obj, false);
+    else txPunchObject(options.tx, obj);
   } else if (obj.groupCount > 1 || obj.erasure) {
     const tx = new DcTx(obj.cont);
     txPunchObject(tx, obj);
@@ -46,7 +47,8 @@ export async function dcObjPunch(obj: DcObject, options: ObjOptions = {}): Promi
 export async function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array | undefined, options: ObjOptions = {}): Promise<void> {
   obj.check(true);
   if (dkey) checkDkey(obj, dkey);
-  if (dkey && options.tx && obj.groupCount > 1) await txPunchWritten(options.tx, obj, dkey, options);
+  if (dkey && options.tx && obj.isBounded) txPunchBounded(options.tx, obj, true);
+  else if (dkey && options.tx && obj.groupCount > 1) await txPunchWritten(options.tx, obj, dkey, options);
   else await dcObjPunch(obj, options);
 }
 
@@ -54,7 +56,8 @@ export async function dcObjPunchSmall(obj: DcObject, dkey: Uint8Array | undefine
 export function dcTxPunchGroup(tx: DcTx, obj: DcObject, dkey: Uint8Array): void {
   obj.check(true);
   checkDkey(obj, dkey);
-  txPunchObject(tx, obj, [obj.groupOf(dkey)]);
+  if (obj.isBounded) txPunchBounded(tx, obj, true);
+  else txPunchObject(tx, obj, [obj.groupOf(dkey)]);
 }
 
 /** Punches one dkey with all below it. DER_NONEXIST with `Cond.PUNCH` when it is not there. */
@@ -77,7 +80,7 @@ async function punchKeys(obj: DcObject, dkey: Uint8Array, akeys: readonly Uint8A
   if (options.tx) {
     await txPunchKeys(options.tx, obj, dkey, akeys, options);
   } else if (obj.erasure) {
-    await modifyInTx(obj, options, (tx) => txPunchKeys(tx, obj, dkey, akeys, { ...options, tx }));
+    await modifyInTx(obj, dkey, options, (tx) => txPunchKeys(tx, obj, dkey, akeys, { ...options, tx }));
   } else if (akeys) {
     const group = obj.groupOf(dkey);
     const make = (head: ObjHead, participants: readonly number[]) => ({ head, dkey, akeys, participants });

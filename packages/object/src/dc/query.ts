@@ -1,10 +1,13 @@
 import { DaosError, IodType, QueryFlag, type Epoch, type Recx } from '@daos/common';
 
-import { OBJ_EC_QUERY, OBJ_QUERY_KEY, type ObjHead, type ObjQueried } from '../rpc.js';
+import { BOUND_DKEY, FIRST_BOUND, FIRST_DKEY, encodeChunk } from '../bound.js';
+import { OBJ_BOUND_QUERY, OBJ_EC_QUERY, OBJ_QUERY_KEY, type ObjHead, type ObjQueried } from '../rpc.js';
 import { forEachBounded } from './bounded.js';
 import { queryCells } from './ec/query.js';
+import { dcObjDkeysFrom } from './list/ascending.js';
 import type { DcObject } from './object.js';
 import { callReading } from './read.js';
+import type { ReplicaRoute } from './replicas.js';
 import type { ObjOptions } from './retry.js';
 import type { TxRead } from './tx/read_set.js';
 import { checkAkey, checkDkey } from './validate.js';
@@ -25,7 +28,7 @@ export interface ObjQueryResult {
 
 /**
  * Largest or smallest integer dkey, akey, or extent. What is not asked for must be given. A query for a dkey asks all
- * groups, and so does one for the highest epoch only (flags 0); others ask the dkey's group.
+ * groups, and so does one for the highest epoch only (flags 0); others ask the dkey's group. Groups beyond a bound are not asked.
  * DER_INVAL for flags that do not go together, or a key query of keys that are not integers.
  */
 export async function dcObjQueryKey(
@@ -38,12 +41,61 @@ export async function dcObjQueryKey(
   checkQuery(obj, flags, keys);
   const everywhere = flags === 0 || (flags & QueryFlag.DKEY) !== 0;
   if (!everywhere && keys.dkey) return queryGroup(obj, obj.groupOf(keys.dkey), flags, keys, options);
-  const { groupCount } = obj;
-  if (groupCount === 1) return queryGroup(obj, 0, flags, keys, options);
+  return obj.isBounded ? queryBounded(obj, flags, keys, options) : queryGroups(obj, obj.groupsWithin(), flags, keys, options);
+}
+
+async function queryBounded(obj: DcObject, flags: number, keys: ObjQueryKeys, options: ObjOptions): Promise<ObjQueryResult> {
+  const { found, bound } = await queryFirstGroup(obj, flags, keys, options);
+  if (bound === FIRST_BOUND) return found;
+  const isMax = (flags & QueryFlag.MAX) !== 0;
+  const first = obj.groupOf(FIRST_DKEY);
+  const groups = obj.groupsWithin(bound).filter((group) => obj.erasure !== undefined || group !== first);
+  const rest = await queryGroups(obj, groups, flags, keys, options);
+  const best = obj.erasure ? rest : better(found, rest, isMax);
+  if (!best.dkey || !BOUND_DKEY.equals(best.dkey)) return best;
+  // The record of the bound is no key of the caller's.
+  const { maxEpoch } = best;
+  if (!isMax) for await (const chunk of dcObjDkeysFrom(obj, FIRST_BOUND, options)) return { dkey: encodeChunk(chunk), maxEpoch };
+  return { maxEpoch };
+}
+
+/** With erasure coding it asks only the holders of the first chunk, so the result counts only if there is no other. */
+async function queryFirstGroup(
+  obj: DcObject,
+  flags: number,
+  { akey }: ObjQueryKeys,
+  options: ObjOptions,
+): Promise<{ found: ObjQueryResult; bound: bigint }> {
+  const { erasure } = obj;
+  const group = obj.groupOf(FIRST_DKEY);
+  const { dataCells = 0, cellRecords = 0 } = erasure?.stripes.shape ?? {};
+  const make = (head: ObjHead) => ({ head, akey, dataCells, cellRecords });
+  let bound = FIRST_BOUND;
+  const ask = async (route: ReplicaRoute | undefined): Promise<ObjQueried> => {
+    const call = { obj, group, write: false, route, rpc: OBJ_BOUND_QUERY, flags: 0, apiFlags: flags, make, options };
+    const { output } = await callReading(call, () => [{ obj, group }]);
+    if (output.bound > bound) bound = output.bound;
+    return output;
+  };
+  const askCell = (route: ReplicaRoute) => ask(route).then((output) => ({ found: output.found, ...resultOf(output) }));
+  const found = erasure
+    ? await queryCells(obj, erasure, group, flags, {}, options, askCell, FIRST_DKEY)
+    : resultOf(await ask(obj.readRoute(group, FIRST_DKEY)));
+  return { found, bound };
+}
+
+async function queryGroups(
+  obj: DcObject,
+  groups: readonly number[],
+  flags: number,
+  keys: ObjQueryKeys,
+  options: ObjOptions,
+): Promise<ObjQueryResult> {
+  if (groups.length === 1) return queryGroup(obj, groups[0] as number, flags, keys, options);
   const max = (flags & QueryFlag.MAX) !== 0;
   let best: ObjQueryResult = { maxEpoch: 0n };
-  await forEachBounded(groupCount, async (group) => {
-    const found = await queryGroup(obj, group, flags, keys, options);
+  await forEachBounded(groups.length, async (i) => {
+    const found = await queryGroup(obj, groups[i] as number, flags, keys, options);
     best = better(best, found, max);
   });
   return best;

@@ -4,6 +4,7 @@ import type { DcCont } from '@daos/container/dc';
 import type { RequestMeter } from '@daos/pool/dc';
 
 import { ObjFlag, type ObjAnswer, type ObjHead } from '../rpc.js';
+import type { BoundGuard } from './bound/guard.js';
 import type { ReplicaRoute } from './replicas.js';
 import { failedWritesOver, writeFailed, type UnansweredAttempt } from './failed_writes.js';
 import type { HeadParts } from './head.js';
@@ -78,6 +79,8 @@ export interface ShardCall<Req, Rep> {
   readonly apiFlags: number;
   /** Of a transaction, which names the request. When it has read something, DER_TX_RESTART is for its user; a refused id always is. */
   readonly tx?: CallingTx | undefined;
+  /** Of a modification that the bound of its array has to cover. */
+  readonly guard?: BoundGuard | undefined;
   /** What has to precede an attempt, if anything. It is finished before `make` is called and `data` is read. */
   readonly precede?: (head: ObjHead, leftMs: number) => Promise<void> | undefined;
   readonly make: (head: ObjHead) => Req;
@@ -102,6 +105,7 @@ export async function callRetrying<Req, Rep extends ObjAnswer>(call: ShardCall<R
   const attempts = new Attempts(call);
   try {
     for (;;) {
+      while (!attempts.isWithinBound()) await attempts.raiseBound();
       try {
         return await attempts.next();
       } catch (error) {
@@ -134,6 +138,7 @@ class Attempts<Req, Rep extends ObjAnswer> {
   private hasNewDti = false;
   private last: Sent | undefined;
   private lastError: unknown;
+  private boundSeenAt: Epoch | undefined;
   private failures = 0;
   private checksumFailures = 0;
 
@@ -145,6 +150,20 @@ class Attempts<Req, Rep extends ObjAnswer> {
     this.call = given;
     this.handle = obj.cont.handle;
     this.dti = tx?.id ?? (write ? obj.cont.pool.system.hlc.get() : 0n);
+  }
+
+  /** Has to be true in the turn in which an attempt begins. */
+  isWithinBound(): boolean {
+    const { guard } = this.given;
+    this.boundSeenAt = guard?.seenAt;
+    return !guard || this.boundSeenAt !== undefined;
+  }
+
+  async raiseBound(): Promise<void> {
+    const { guard, flags, options } = this.given;
+    // A failure here is no reason to report the target of the last attempt.
+    this.last = undefined;
+    await guard?.raise(flags, this.deadline - performance.now(), options.signal);
   }
 
   /** Makes an attempt. Unless something has to precede it, the request is sent before this returns. */
@@ -186,6 +205,7 @@ class Attempts<Req, Rep extends ObjAnswer> {
     this.lastError = error;
     const turns = signal?.aborted !== true && call.route?.turnsFrom(error) === true;
     if (isDaosError(error, 'CSUM')) this.checksumFailures++;
+    if (isDaosError(error, 'UPDATE_AGAIN')) this.given.guard?.refused(this.boundSeenAt);
     if (last?.deadlineMs) {
       if (Retry.isUpdateUndecided(error)) this.undecided.add(last.head.mapVersion, last.endpoint, last.route?.participants);
       if (isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) this.unanswered.push(last);
@@ -215,7 +235,14 @@ class Attempts<Req, Rep extends ObjAnswer> {
     const resend = call.write && failures > 0 && !isIdRefused(lastError) ? ObjFlag.RESEND : 0;
     const flags = call.flags | resend | (failures >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0);
     const enqueueId = lastError instanceof Overloaded ? lastError.enqueueId : 0;
-    return call.obj.head({ shard, flags, apiFlags: call.apiFlags, dtiHlc: this.dti, enqueueId, epoch: call.options.epoch });
+    return call.obj.head({
+      shard,
+      flags,
+      apiFlags: call.apiFlags,
+      dtiHlc: this.dti,
+      enqueueId,
+      epoch: this.boundSeenAt ?? call.options.epoch,
+    });
   }
 
   private async send(sent: Sent): Promise<CallResult<Rep>> {

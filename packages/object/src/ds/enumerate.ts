@@ -2,6 +2,7 @@ import type { RpcReply } from '@daos/cart';
 import { DaosError, type EpochRange } from '@daos/common';
 import type { VosListParams, VosPage } from '@daos/vos';
 
+import { BOUND_DKEY, isBounded } from '../bound.js';
 import { ObjFlag, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, PRIVATE_DKEY, type ObjEnumerateIn, type ObjKeyPage, type ObjAnswer } from '../rpc.js';
 import { answerOf, checkKey, type AdmittedRead, type ObjTarget, type ReadRequest } from './target.js';
 
@@ -59,19 +60,20 @@ function keyPage(
   return { output: { lengths, next, ...answerOf(admitted, admitted.epoch) }, data };
 }
 
-function withoutPrivate(page: VosPage<Uint8Array>): VosPage<Uint8Array> {
-  const isPrivate = (dkey: Uint8Array): boolean => dkey.length === PRIVATE_DKEY.length && PRIVATE_DKEY.equals(dkey);
+function withoutPrivate(page: VosPage<Uint8Array>, hidden: Buffer): VosPage<Uint8Array> {
+  const isPrivate = (dkey: Uint8Array): boolean => dkey.length === hidden.length && hidden.equals(dkey);
   return page.items.some(isPrivate) ? { ...page, items: page.items.filter((dkey) => !isPrivate(dkey)) } : page;
 }
 
 export function serveDkeys(target: ObjTarget, request: Incoming): RpcReply<ObjKeyPage> | Promise<RpcReply<ObjKeyPage>> {
   const { input } = request;
+  const hidden = isBounded(input.head.container, input.head.oid) ? BOUND_DKEY : PRIVATE_DKEY;
   return target.read(request, (admitted) => {
     const { container } = admitted.handle;
     return keyPage(
       input,
       admitted,
-      (params) => withoutPrivate(container.listDkeys(params, admitted.dtx)),
+      (params) => withoutPrivate(container.listDkeys(params, admitted.dtx), hidden),
       (dkey) => container.keyToAnchor({ oid: admitted.unit, flavours: admitted.flavours, dkey }),
     );
   });

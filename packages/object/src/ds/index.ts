@@ -6,6 +6,7 @@ import { type KeyOp } from '../op_metrics.js';
 import {
   OBJ_ACQUIRE,
   OBJ_AKEY_ENUMERATE,
+  OBJ_BOUND_QUERY,
   OBJ_REPLICATED_PUNCH,
   OBJ_REPLICATED_PUNCH_AKEYS,
   OBJ_REPLICATED_PUNCH_DKEYS,
@@ -45,7 +46,7 @@ import { serveLease } from './lease/serve_lease.js';
 import { earlierLeasesOver } from './lease/target_leases.js';
 import { type OpMeter } from './metrics.js';
 import { servePunch } from './punch.js';
-import { serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
+import { serveBoundQuery, serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
 import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
 import { serveAcquire, serveClientEnded, serveGrant, serveSession } from './session/serve_session.js';
@@ -89,6 +90,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   );
   target.serve(OBJ_EC_PICTURE, servePicture, keys('recx_enum'));
   target.serve(OBJ_EC_QUERY, serveStripeQuery, keys('key_query'));
+  target.serve(OBJ_BOUND_QUERY, serveBoundQuery, keys('key_query'));
   target.serve(OBJ_OID_LIST, serveOids, keys('obj_enum'));
   target.serve(OBJ_CANCEL, async (_, { input: { head } }) => {
     await target.cancel(head);

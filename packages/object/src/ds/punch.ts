@@ -30,6 +30,7 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
       inAllShards(write.shards, unit, dtx, (oid) => container.punch({ oid, flavours, epoch: dtx.epoch, flags, dkey, akeys }, dtx)),
     modifies: [{ oid: unit.oid, dkey }],
     container,
+    unit,
     modificationCount: write.shards.length,
     messageFor: () => ({ input, data: [] }),
     answer: (epoch) => ({ output: answerOf(admitted, epoch) }),

@@ -1,8 +1,10 @@
 import type { RpcReply } from '@daos/cart';
 import { QueryFlag, type Epoch } from '@daos/common';
+import { andThen, type Maybe } from '@daos/gurt';
 import type { EcStripe, VosObjectLife, VosQueryResult } from '@daos/vos';
 
 import type { ObjAnswer } from '../rpc.js';
+import { readBound } from './bound.js';
 import { answerOf, checkKey, type AdmittedRead, type ObjTarget, type ReadRequest } from './target.js';
 
 interface QueryKeys {
@@ -10,6 +12,7 @@ interface QueryKeys {
   readonly akey?: Uint8Array | undefined;
 }
 
+type StripeRequest = ReadRequest & { readonly input: QueryKeys & { readonly dataCells: number; readonly cellRecords: number } };
 type LifeOut = ObjAnswer & VosObjectLife;
 
 interface QueryOut extends ObjAnswer {
@@ -30,27 +33,38 @@ export function serveQuery(
   keys: QueryKeys,
   stripe?: EcStripe,
 ): RpcReply<QueryOut> | Promise<RpcReply<QueryOut>> {
-  return target.read(request, (admitted) => {
-    if (keys.dkey) checkKey(keys.dkey, admitted.flavours.dkey, 'dkey');
-    if (keys.akey) checkKey(keys.akey, admitted.flavours.akey, 'akey');
-    const { unit: oid, flavours, epoch, handle, dtx } = admitted;
-    const { container } = handle;
-    const { apiFlags: flags } = request.input.head;
-    const { dkey, akey } = keys;
-    const of = (flags & QueryFlag.RECX) !== 0 ? stripe : undefined;
-    const result = container.queryKey({ oid, flavours, epoch, flags, dkey, akey, stripe: of, mayFindNothing: true }, dtx);
-    return { output: queryOut(admitted, flags, result) };
-  });
+  return target.read(request, (admitted) => ({ output: query(admitted, request, keys, stripe) }));
+}
+
+function query(admitted: AdmittedRead, request: ReadRequest, keys: QueryKeys, stripe: EcStripe | undefined): QueryOut {
+  if (keys.dkey) checkKey(keys.dkey, admitted.flavours.dkey, 'dkey');
+  if (keys.akey) checkKey(keys.akey, admitted.flavours.akey, 'akey');
+  const { unit: oid, flavours, epoch, handle, dtx } = admitted;
+  const { container } = handle;
+  const { apiFlags: flags } = request.input.head;
+  const { dkey, akey } = keys;
+  const of = (flags & QueryFlag.RECX) !== 0 ? stripe : undefined;
+  const result = container.queryKey({ oid, flavours, epoch, flags, dkey, akey, stripe: of, mayFindNothing: true }, dtx);
+  return queryOut(admitted, flags, result);
 }
 
 /** Serves OBJ_EC_QUERY. */
-export function serveStripeQuery(
-  target: ObjTarget,
-  request: ReadRequest & { readonly input: QueryKeys & { readonly dataCells: number; readonly cellRecords: number } },
-): RpcReply<QueryOut> | Promise<RpcReply<QueryOut>> {
-  const { input } = request;
+export function serveStripeQuery(target: ObjTarget, request: StripeRequest): RpcReply<QueryOut> | Promise<RpcReply<QueryOut>> {
+  return serveQuery(target, request, request.input, stripeOf(request));
+}
+
+/** Serves OBJ_BOUND_QUERY. */
+export function serveBoundQuery(target: ObjTarget, request: StripeRequest): Maybe<RpcReply<QueryOut & { readonly bound: bigint }>> {
+  return target.read(request, (admitted) => {
+    const found = query(admitted, request, request.input, request.input.dataCells > 0 ? stripeOf(request) : undefined);
+    const { handle, epoch, dtx } = admitted;
+    return andThen(readBound(handle.container, admitted, epoch, dtx), (bound) => ({ output: { bound, ...found } }));
+  });
+}
+
+function stripeOf({ input }: StripeRequest): EcStripe {
   const cellSize = BigInt(input.cellRecords);
-  return serveQuery(target, request, input, { cellSize, stripeSize: cellSize * BigInt(input.dataCells) });
+  return { cellSize, stripeSize: cellSize * BigInt(input.dataCells) };
 }
 
 function queryOut(admitted: AdmittedRead, flags: number, { dkey, akey, recx, maxWrite: maxEpoch }: VosQueryResult): QueryOut {

@@ -59,6 +59,7 @@ export async function serveUpdate(target: ObjTarget, write: ObjWrite<ObjUpdateIn
 
 class UpdateTask implements WriteTask<ObjUpdateIn> {
   readonly container: VosObjects;
+  readonly unit: UnitOid;
   readonly modifies: readonly ModifiedPart[];
   readonly modificationCount: number;
   private readonly startMs = performance.now();
@@ -72,6 +73,7 @@ class UpdateTask implements WriteTask<ObjUpdateIn> {
     private readonly quota: QuotaCharge | undefined,
   ) {
     this.container = admitted.handle.container;
+    this.unit = admitted.unit;
     this.modifies = [{ oid: admitted.unit.oid, dkey: write.request.input.dkey }];
     this.modificationCount = write.shards.length;
   }

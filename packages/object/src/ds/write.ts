@@ -5,6 +5,7 @@ import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 import type { DtxHandle, DtxId, VosObjects } from '@daos/vos';
 
 import { ObjFlag, type ObjAnswer, type ObjHead, type ObjIod, type HeadIn } from '../rpc.js';
+import { oldWriterRefusal, staleBoundRefusal } from './bound.js';
 import type { ModifiedPart } from './lease/grants.js';
 import { makeInOrder } from './make_in_order.js';
 import { unnamed } from './participant_lists.js';
@@ -31,7 +32,9 @@ export interface WriteTask<Req> {
   /** What it has read on this target. */
   readonly reads?: readonly ModifiedPart[];
   /** The open container. */
-  readonly container: Pick<VosObjects, 'dtxMarkCommittable' | 'readIsDurable'>;
+  readonly container: Pick<VosObjects, 'dtxMarkCommittable' | 'readIsDurable' | 'mayBePunchedSince'>;
+  /** The shard of its first operation on this target. */
+  readonly unit?: UnitOid;
   /** What another participant has to do. */
   messageFor(to: DtxParticipant): WriteMessage<Req>;
   /** The reply, once this target has done its part at an epoch. */
@@ -81,7 +84,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
       head: { shard, epoch, flags },
       participants,
     } = request.input;
-    if (epoch !== 0n && epoch !== EPOCH_MAX && (flags & ObjFlag.NOT_AFTER) === 0) {
+    if (epoch !== 0n && epoch !== EPOCH_MAX && (flags & (ObjFlag.NOT_AFTER | ObjFlag.KEEPS_BOUNDS)) === 0) {
       throw new DaosError('NOSYS', 'the epoch of a modification must be chosen by its leader');
     }
     if (participants) {
@@ -144,6 +147,8 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
           return (
             target.cancellations.refusal(request) ??
             target.sessions.fence(head) ??
+            oldWriterRefusal(head, task.modifies) ??
+            staleBoundRefusal(head, task, dtx.epoch) ??
             target.leases.refusal(head, task.modifies, dtx.epoch) ??
             target.space.refusal(request, task.bytes) ??
             task.charge?.() ??
@@ -235,6 +240,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
         modificationCount,
         make: (handle) =>
           sessions.fence(head) ??
+          oldWriterRefusal(head, modifies) ??
           leases.refusal(head, modifies, epoch) ??
           space.refusal(this.request, bytes) ??
           task.charge?.() ??

@@ -20,6 +20,8 @@ export const ObjFlag = {
   CHECK_EXISTENCE: 1 << 12,
   /** The client has retried ten times or more. */
   MAYBE_STARVE: 1 << 15,
+  /** Not in DAOS: the client keeps the bounds of arrays. Without `NOT_AFTER`, an epoch in the head is one at which the bound covered the dkey. */
+  KEEPS_BOUNDS: 1 << 18,
   /** From a leader, not in DAOS: the transaction punches something, on any target. A quota lets it pass. */
   REMOVES: 1 << 19,
   CONTAIN_LEADER: 1 << 20,

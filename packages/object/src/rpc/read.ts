@@ -122,6 +122,17 @@ export const OBJ_EC_QUERY = defineRpc({
   reply: queried,
 });
 
+/** Not in DAOS: as OBJ_EC_QUERY, or without data cells as OBJ_QUERY_KEY, to the first group of a bounded array. */
+export const OBJ_BOUND_QUERY = defineRpc({
+  name: 'OBJ_BOUND_QUERY',
+  module: MODULE,
+  version: VERSION,
+  index: 146,
+  callers: 'anyone',
+  request: { head, akey: f.nullable(f.bytes), dataCells: f.u32, cellRecords: f.u32 },
+  reply: { ...queried, bound: f.u64 },
+});
+
 /** Not in DAOS: when a shard was punched as a whole, and first written since. */
 export const OBJ_LIFE = defineRpc({
   name: 'OBJ_LIFE',

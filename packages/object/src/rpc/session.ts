@@ -65,6 +65,7 @@ const shardState = {
   maxEpoch: f.u64,
   /** Of an object with integer dkeys: the highest dkey that has records, and its last extent (first record, count). */
   last: f.nullable(f.array(f.u64)),
+  /** Of a bounded array: the bound that this shard stores. */
   privateValue: f.nullable(f.bytes),
 };
 const acquire = {

@@ -9,6 +9,7 @@ import { serveShardRebuild } from './integrity/shard_rebuild.js';
 import { ShardReopener } from './integrity/shard_reopen.js';
 import { startShardRepair } from './integrity/shard_repair.js';
 import { serveShardUpgrade, startShardUpgrade } from './integrity/shard_upgrade.js';
+import { serveBoundsProbe } from './ops/bounds.js';
 import { serveOwnTargets } from './membership/own_targets.js';
 import { servePools } from './handlers.js';
 import { POOL_SYSTEM, PoolSystem } from './system.js';
@@ -49,6 +50,7 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
       serveOwnTargets(system);
       serveShardRebuild(system);
       serveShardUpgrade(system);
+      serveBoundsProbe(system);
       return {
         setup: async () => {
           await devices.open();

@@ -1,11 +1,11 @@
-import { DaosError, IodType, QueryFlag, type Epoch, type Recx, type UnitOid } from '@daos/common';
+import { DaosError, EPOCH_MAX, IodType, QueryFlag, type Epoch, type Recx, type UnitOid } from '@daos/common';
 
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { ownCopy, viewOf } from '../layout/bytes.js';
 import { AkeyHead, DkeyHead, KeyRecord, type ObjectHead } from '../layout/head.js';
 import type { IncarnationLog } from '../ilog/incarnation_log.js';
-import { LogState } from '../ilog/log_state.js';
+import { EntryStatus, LogState, type LogViewer } from '../ilog/log_state.js';
 import { IndexKey } from '../layout/index_key.js';
 import { checkKey } from '../layout/sort_key.js';
 import { Space } from '../layout/spaces.js';
@@ -19,6 +19,14 @@ import type { UmemEntry } from '../umem/umem.js';
 import { ReadScope } from './read_scope.js';
 
 type Found = Pick<VosQueryResult, 'dkey' | 'akey' | 'recx'>;
+
+/** Takes every open transaction for one that may still commit. */
+const UNDECIDED: LogViewer = {
+  status: () => EntryStatus.UNCOMMITTED,
+  raise() {
+    throw new Error('no entry is in progress');
+  },
+};
 
 /**
  * Largest or smallest dkey, akey and extent that exist at an epoch. A key counts only when what is asked for
@@ -63,6 +71,13 @@ export class Query {
     this.scope.begin(epoch, undefined);
     this.scope.sees(this.container.store.heads.findObject(this.container.no, oid), state);
     return { born: state.create, punched: state.punch.epoch };
+  }
+
+  mayBePunchedSince(oid: UnitOid, since: Epoch): boolean {
+    const { store, no, unchangedFrom } = this.container;
+    const state = new LogState();
+    store.heads.findObject(no, oid)?.log.parse(EPOCH_MAX, EPOCH_MAX, UNDECIDED, state);
+    return since < unchangedFrom || state.anyPunch.epoch > since;
   }
 
   /** What a query looks through is read as a whole. */

@@ -6,6 +6,7 @@ import { isFile } from '../../layout.js';
 import { keyOf } from '../cache/inode_cache.js';
 import { NO_CONTENT, type Dentry, type Holder, type Node } from '../cache/node.js';
 import type { Context } from '../context.js';
+import { reach } from '../store/reach.js';
 import { waitFor, type View } from '../view.js';
 import { Step } from './step.js';
 import { SHARED_BYTES_MIN } from './extents.js';
@@ -61,6 +62,8 @@ export class Change {
 
   /** As `claims`, for a write to a file, which also needs space. */
   claimsRange(node: Node, offset: bigint, length: number): boolean {
+    const reaching = reach(this.context.store, node.inode, offset + BigInt(length));
+    if (reaching) waitFor(reaching);
     return this.claims(node) && this.reserves(this.context.store.targetsOf(node.inode, offset, length), length);
   }
 

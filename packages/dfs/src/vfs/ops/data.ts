@@ -7,6 +7,7 @@ import { DfsError, dfsCall, errorOfCall } from '../../error.js';
 import type { ActiveRead, Failure, Node } from '../cache/node.js';
 import type { Context } from '../context.js';
 import { PIECE_BYTES } from '../journal/streams.js';
+import { mayRaiseBound, reach } from '../store/reach.js';
 import type { Maybe, OpenMode, WriteMode } from '../types.js';
 import { waitFor, type View } from '../view.js';
 
@@ -194,6 +195,8 @@ export class Data {
     const { context } = this;
     const { journal, streams, store, cache } = context;
     const write = async (): Promise<bigint> => {
+      const end = (offset ?? 0n) + BigInt(data.length);
+      await reach(store, node.inode, end);
       await journal.preceding(node);
       if (node.state === 'freed') throw node.failure?.error ?? this.gone(node, 'write');
       if (!isStream || offset === undefined) return streams.writeThrough(node, data, offset);
@@ -201,7 +204,8 @@ export class Data {
       const isGranted = await context.read('write', (view) => {
         // It is not required, but without it nothing would show that the write was overtaken during a pause.
         view.isExclusive(node);
-        if (!view.hasSpace(debt)) return false;
+        // A raise is a commit of its own, which a buffered write that loses its lease would take for another client's.
+        if (mayRaiseBound(store, node.inode, node.content.size, end) || !view.hasSpace(debt)) return false;
         cache.leases.space.spend(debt);
         return true;
       });

@@ -12,6 +12,7 @@ import { referenceTo } from '../../names/shared_inodes.js';
 import { SHARED_BYTES_MIN } from '../journal/extents.js';
 import type { ContainerStore } from './container_store.js';
 import { persist } from './persist.js';
+import { reach } from './reach.js';
 import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type Extent, type FileWrite } from './store.js';
 
 /** Keeping a directory's mtime conflicts with every other change there, so it is given up after so many attempts. */
@@ -159,6 +160,7 @@ export class CommitWriter {
     const array = this.store.array(inode);
     const shift = !isLeased && appendedAt !== undefined ? (await array.getSize({ tx })) - appendedAt : 0n;
     file.shift = shift;
+    if (shift > 0n) for (const { offset, data } of extents) await reach(this.store, inode, offset + shift + BigInt(data.length));
     if (isTruncated) {
       await array.destroy({ tx });
       // A punch without a write to the first chunk would tell other clients that the file was removed.

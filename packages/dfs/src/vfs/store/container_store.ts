@@ -20,6 +20,7 @@ import { isReference, sharedName } from '../../names/shared_inodes.js';
 import { NEAR_TRIES_MAX, isPlacedNear } from '../../rules/placement.js';
 import { NO_CONTENT } from '../cache/node.js';
 import { CommitWriter } from './commit_writer.js';
+import { reach } from './reach.js';
 import { EAGER_XATTRS, type Commit, type Committed, type Content, type EntryName, type ReadEntry } from './store.js';
 import type { StoredEntry, VfsStore } from './store.js';
 
@@ -180,6 +181,7 @@ export class ContainerStore implements VfsStore {
     const { tx, offset } = await this.fs.container.runTx(
       async (own) => {
         const idx = await array.getSize({ tx: own });
+        await reach(this, inode, idx + BigInt(data.length));
         await array.write({ idx, nr: BigInt(data.length) }, data, { tx: own });
         return { tx: own, offset: idx };
       },
@@ -190,6 +192,7 @@ export class ContainerStore implements VfsStore {
 
   async setSize(inode: Inode, size: bigint): Promise<void> {
     const array = this.array(inode);
+    await reach(this, inode, size);
     if (size > 0n || (await array.getSize()) > 0n) return array.setSize(size);
     // Truncating an empty file changes nothing, but has to set its mtime.
     await this.fs.container.runTx(async (tx) => {

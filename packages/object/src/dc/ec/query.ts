@@ -25,10 +25,10 @@ export async function queryCells(
   keys: ObjQueryKeys,
   options: ObjOptions,
   ask: AskQuery,
+  /** The only dkey that matters. */
+  dkey = flags !== 0 && (flags & QueryFlag.DKEY) === 0 ? keys.dkey : undefined,
 ): Promise<ObjQueryResult> {
-  const { dkey } = keys;
-  const isOfDkey = flags !== 0 && (flags & QueryFlag.DKEY) === 0 && dkey !== undefined;
-  const answers: Candidate[] = isOfDkey
+  const answers: Candidate[] = dkey
     ? [...(await askKeyHolders(obj, erasure, dkey, options, async (route, cell) => ({ ...(await ask(route)), cell })))]
     : (await askMembers(obj, erasure, group, options, ask)).map(({ member, answer }) => ({
         ...answer,

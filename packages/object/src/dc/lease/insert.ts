@@ -22,7 +22,7 @@ export async function dcObjInsert(
   leases: readonly DcLease[],
 ): Promise<Epoch | undefined> {
   checkUpdate(obj, dkey, iods, values, Cond.DKEY_INSERT);
-  if (obj.isRedundant) return undefined;
+  if (obj.isRedundant || obj.isBounded) return undefined;
   const reliance = new Reliance();
   try {
     if (!leases.every((lease) => lease.obj.cont === obj.cont && reliance.add(lease))) return undefined;

@@ -1,6 +1,7 @@
 import { DaosError } from '@daos/common';
 
 import { PAGE_ITEMS_MAX } from '../../rpc.js';
+import { fetchBound } from '../bound/record.js';
 import { forEachBounded } from '../bounded.js';
 import type { DcObject } from '../object.js';
 import type { ObjOptions } from '../retry.js';
@@ -34,7 +35,7 @@ export async function* dcObjDkeysFrom(
   // to pass over a few keys costs less than to ask for a place
   const start = from <= PASSED_OVER_MAX ? undefined : await anchorOf(obj, from, options);
   const cursorOf = (group: number): Cursor => ({ group, anchor: anchorInGroup(start, group), limit, keys: [] });
-  const cursors = Array.from({ length: obj.groupCount }, (_, group) => cursorOf(group));
+  const cursors = obj.groupsWithin(obj.isBounded ? await fetchBound(obj, options) : undefined).map(cursorOf);
   for (;;) {
     const empty = cursors.filter(({ anchor, keys }) => anchor && keys.length === 0);
     await forEachBounded(empty.length, (i) => fill(obj, empty[i] as Cursor, options));

@@ -1,6 +1,7 @@
 import { isDaosError, objectIdToKey, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import { assert, type Clock } from '@daos/gurt';
 
+import { FIRST_BOUND, NO_BOUND } from '../../bound.js';
 import {
   BATCH_ITEMS_MAX,
   CONTENDED_MS,
@@ -11,6 +12,7 @@ import {
   type ShardAcquired,
   type ShardState,
 } from '../../rpc.js';
+import { LeaseRequest } from './lease_request.js';
 import { SessionLink, type LinkOwner, type Recall } from './link.js';
 import { SpaceGrants } from './space_grants.js';
 
@@ -27,6 +29,8 @@ export interface LeasePlace {
   readonly group: number;
   /** Its state is that of its whole group: it is neither being rebuilt nor a cell of an erasure code. */
   readonly isWhole: boolean;
+  /** It stores the bound of a bounded array. */
+  readonly hasBound?: boolean;
 }
 
 /** How a session reaches its targets. */
@@ -40,8 +44,10 @@ export interface SessionTransport {
   readonly client?: Uuid;
   /** The clock that names this client's modifications. */
   now(): Epoch;
-  /** Every shard that an access to the object, or to its dkey, can touch. */
-  placesOf(oid: ObjectId, dkey: Uint8Array | undefined): readonly LeasePlace[];
+  /** Every shard that an access to the object, or to its dkey, can touch; with a bound, an access to the chunks within it. */
+  placesOf(oid: ObjectId, dkey: Uint8Array | undefined, bound?: bigint): readonly LeasePlace[];
+  /** The bound that covers a chunk of a bounded array, and the highest one for any other object. */
+  boundFor?(oid: ObjectId, chunk: bigint): bigint;
   poll(target: number, since: Epoch, request: SessionPoll): Promise<SessionPolled>;
   acquire(target: number, request: Omit<SessionAcquire, 'akey'>, insists?: boolean): Promise<readonly ShardAcquired[]>;
   grant?(target: number, wantedBytes: number, owedBytes: number): Promise<number>;
@@ -58,7 +64,7 @@ export interface LeaseHolder {
 }
 
 export interface ObjectState {
-  /** One state per redundancy group, by group number. */
+  /** One state per redundancy group, by group number. Those beyond the bound of an array are left out. */
   readonly groups: ReadonlyMap<number, ShardState>;
   /** The `heldSince` of the lease under which the states were read; Infinity without one. */
   readonly heldSince: number;
@@ -71,6 +77,10 @@ export class ObjectLease {
   heldSince = Infinity;
   /** @internal */
   links: readonly SessionLink[] = [];
+  /** @internal The bound within which it is held. */
+  heldBound = 0n;
+  /** @internal The highest chunk that this client has set out to write. */
+  reachedChunk = FIRST_BOUND;
   /** @internal The highest level that the requests in flight can still bring, by request. */
   limits: { level: LeaseLevel }[] = [];
   /** @internal */
@@ -88,7 +98,8 @@ export class ObjectLease {
 
 /**
  * The client half of object leases. A lease is held on every target that stores a shard of the object, so that no access by another
- * client can miss it. It does no I/O of its own.
+ * client can miss it. Of a bounded array these are the shards within the bound: another client passes the first group to get beyond it, and
+ * this one calls `reach`. It does no I/O of its own.
  */
 export class LeaseSession {
   /** Counts the events that have cost leases without a recall. A commit that was planned before one must be planned again. */
@@ -216,10 +227,29 @@ export class LeaseSession {
   claimNew(lease: ObjectLease): boolean {
     this.followMap();
     this.ownLo ??= lease.oid.lo;
-    const links = this.targetsOf(lease.oid).map((target) => this.links.get(target));
+    const bound = this.boundOf(lease);
+    const links = this.transport.placesOf(lease.oid, undefined, bound).map(({ target }) => this.links.get(target));
     if (links.length === 0 || !links.every((link): link is SessionLink => link?.ownLo === lease.oid.lo)) return false;
-    this.granted(lease, LeaseLevel.EXCLUSIVE, links);
+    this.granted(lease, LeaseLevel.EXCLUSIVE, links, bound);
     return true;
+  }
+
+  /** The bound that an array has at least once a chunk of it is written. It is the same for all chunks of an unbounded one. */
+  boundFor(oid: ObjectId, chunk: bigint): bigint {
+    return this.transport.boundFor?.(oid, chunk) ?? NO_BOUND;
+  }
+
+  /** Before this client writes a chunk: extends its lease on the array to the new bound, or gives it up. Undefined if neither is needed. */
+  reach(oid: ObjectId, chunk: bigint): Promise<void> | undefined {
+    const lease = chunk > FIRST_BOUND ? this.leases.get(nameOf(oid, undefined)) : undefined;
+    if (!lease) return undefined;
+    if (chunk > lease.reachedChunk) lease.reachedChunk = chunk;
+    const isShort = (): boolean => lease.level > LeaseLevel.NONE && lease.heldBound < chunk;
+    if (!isShort()) return undefined;
+    return this.acquire([lease], lease.level).then(() => {
+      // The holder may have to wait for the caller's write, so this does not wait for the holder.
+      if (isShort()) void this.lower(lease, LeaseLevel.NONE, false);
+    });
   }
 
   /** Renews the sessions of a lease that has lapsed while the client was idle. Undefined when that would not make it hold. */
@@ -229,24 +259,19 @@ export class LeaseSession {
   }
 
   /**
-   * Requests leases, with one RPC per target, and returns the state of each object where the targets could tell. With level `NONE` it only
+   * Requests leases, with one RPC per target, and returns the state of each object where the targets could tell. Arrays that turn out to have
+   * a higher bound take a second round. With level `NONE` it only
    * reads the states. It never rejects: a lease that could not be had stays as it was. `insists`: see `ObjFlag.INSISTS`.
    */
   async acquire(leases: readonly ObjectLease[], level: LeaseLevel, insists = false): Promise<(ObjectState | undefined)[]> {
     this.followMap();
     if (!this.isSupported || this.isClosed) return leases.map(() => undefined);
     const { mapVersion } = this;
-    const requests = leases.map((lease) => new LeaseRequest(lease, level, this.transport.placesOf(lease.oid, lease.dkey)));
-    const byTarget = new Map<number, Item[]>();
-    for (const request of requests) {
-      request.lease.limits.push(request);
-      for (const place of request.places) {
-        const items = byTarget.get(place.target) ?? [];
-        byTarget.set(place.target, items);
-        items.push({ request, place });
-      }
+    const requests = leases.map((lease) => new LeaseRequest(lease, level));
+    for (const request of requests) request.lease.limits.push(request);
+    for (let round = this.nextRound(requests); round.size > 0; round = this.nextRound(requests)) {
+      await Promise.all([...round].map(([target, items]) => this.acquireAt(target, items, level, insists)));
     }
-    await Promise.all([...byTarget].map(([target, items]) => this.acquireAt(target, items, level, insists)));
     this.followMap();
     return requests.map((request) => {
       const { lease, links } = request;
@@ -256,7 +281,7 @@ export class LeaseSession {
         links.length > 0 &&
         !links.some(({ isClosed }) => isClosed) &&
         this.leases.get(lease.name) === lease;
-      if (isCurrent && request.level > lease.level) this.granted(lease, request.level, links);
+      if (isCurrent && request.isImprovement) this.granted(lease, request.level, links, request.bound);
       if (level > LeaseLevel.NONE && !this.holds(lease, level)) {
         [lease.refusedLevel, lease.refusedUntilMs] = [
           Math.min(lease.level, level - 1) as LeaseLevel,
@@ -302,6 +327,26 @@ export class LeaseSession {
     this.links.clear();
   }
 
+  /** The lowest bound that a request for the lease has to cover. */
+  private boundOf({ oid, dkey, level, heldBound, reachedChunk }: ObjectLease): bigint {
+    if (dkey) return NO_BOUND;
+    return level > LeaseLevel.NONE && heldBound >= reachedChunk ? heldBound : this.boundFor(oid, reachedChunk);
+  }
+
+  /** The shards that have yet to be asked, by target. */
+  private nextRound(requests: readonly LeaseRequest[]): Map<number, Item[]> {
+    const byTarget = new Map<number, Item[]>();
+    for (const request of requests) {
+      const { lease } = request;
+      for (const place of request.extend(this.boundOf(lease), (bound) => this.transport.placesOf(lease.oid, lease.dkey, bound))) {
+        const items = byTarget.get(place.target) ?? [];
+        byTarget.set(place.target, items);
+        items.push({ request, place });
+      }
+    }
+    return byTarget;
+  }
+
   private async acquireAt(target: number, items: readonly Item[], level: LeaseLevel, insists: boolean): Promise<void> {
     const link = level === LeaseLevel.NONE ? undefined : this.linkTo(target);
     if (link && (link.ownLo !== this.ownLo || link.trustedForMs(this.clock.monotonicMs(), this.clock.wallMs()) <= 0)) await link.renew();
@@ -318,10 +363,11 @@ export class LeaseSession {
     }
   }
 
-  private granted(lease: ObjectLease, level: LeaseLevel, links: readonly SessionLink[]): void {
+  private granted(lease: ObjectLease, level: LeaseLevel, links: readonly SessionLink[], bound: bigint): void {
     assert(links.length > 0 && !links.some(({ isClosed }) => isClosed), 'a lease is held in open sessions only');
     if (lease.level === LeaseLevel.NONE) lease.heldSince = this.tick();
     lease.level = level;
+    lease.heldBound = bound;
     lease.links = [...new Set(links)];
   }
 
@@ -394,36 +440,6 @@ export class LeaseSession {
 interface Item {
   readonly request: LeaseRequest;
   readonly place: LeasePlace;
-}
-
-/** The replies of all targets for one lease. */
-class LeaseRequest {
-  readonly places: readonly LeasePlace[];
-  readonly links: SessionLink[] = [];
-  private readonly groupCount: number;
-  private readonly states = new Map<number, ShardState>();
-
-  constructor(
-    readonly lease: ObjectLease,
-    /** The lowest level that a target has granted or recalled to. */
-    public level: LeaseLevel,
-    places: readonly LeasePlace[],
-  ) {
-    this.groupCount = new Set(places.map(({ group }) => group)).size;
-    // Without a lease, one replica of each group is enough.
-    this.places =
-      level > LeaseLevel.NONE ? places : [...new Map(places.filter(({ isWhole }) => isWhole).map((one) => [one.group, one])).values()];
-  }
-
-  get groups(): ObjectState['groups'] | undefined {
-    return this.states.size > 0 && this.states.size === this.groupCount ? this.states : undefined;
-  }
-
-  answered({ group, isWhole }: LeasePlace, link: SessionLink | undefined, reply: ShardAcquired | undefined): void {
-    this.level = Math.min(this.level, reply?.level ?? LeaseLevel.NONE) as LeaseLevel;
-    if (link) this.links.push(link);
-    if (isWhole && reply?.state) this.states.set(group, reply.state);
-  }
 }
 
 function nameOf(oid: ObjectId, dkey: Uint8Array | undefined): bigint | string {

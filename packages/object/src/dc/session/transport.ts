@@ -1,8 +1,10 @@
 import { targetTag, type RpcDef } from '@daos/cart';
-import { ComponentStatus, DaosError, Retry, isDaosError, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, Retry, isDaosError, objectIdClass, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import { systemClock } from '@daos/gurt';
+import type { ShardPlace } from '@daos/placement';
 
+import { BOUND_DKEY, NO_BOUND, boundFor, isBounded } from '../../bound.js';
 import {
   OBJ_ACQUIRE,
   OBJ_CLIENT_ENDED,
@@ -54,15 +56,25 @@ class CartTransport implements SessionTransport {
     return this.cont.pool.system.hlc.get();
   }
 
-  placesOf(oid: ObjectId, dkey: Uint8Array | undefined): LeasePlace[] {
+  boundFor(oid: ObjectId, chunk: bigint): bigint {
+    return isBounded(this.cont.uuid, oid) ? boundFor(chunk, objectIdClass(oid).groupCount) : NO_BOUND;
+  }
+
+  placesOf(oid: ObjectId, dkey: Uint8Array | undefined, bound?: bigint): LeasePlace[] {
     const obj = new DcObject(this.cont, oid, false);
     const places: LeasePlace[] = [];
-    for (const group of dkey ? [obj.groupOf(dkey)] : Array.from({ length: obj.groupCount }, (_, i) => i)) {
+    for (const group of dkey ? [obj.groupOf(dkey)] : obj.groupsWithin(bound)) {
       const shards = obj.placesOf(group).filter(({ shard, rank }) => shard >= 0 && rank >= 0);
       if (!shards.some(isReadable)) return [];
       for (const place of shards) {
         const target = place.rank * TARGETS_PER_RANK_MAX + place.target;
-        places.push({ target, shard: place.shard, group, isWhole: !obj.erasure && isReadable(place) });
+        places.push({
+          target,
+          shard: place.shard,
+          group,
+          isWhole: !obj.erasure && isReadable(place),
+          hasBound: hasBound(obj, group, place),
+        });
       }
     }
     return places;
@@ -120,6 +132,12 @@ class CartTransport implements SessionTransport {
       throw error;
     }
   }
+}
+
+function hasBound(obj: DcObject, group: number, place: ShardPlace): boolean {
+  if (!obj.isBounded || group !== obj.groupOf(BOUND_DKEY) || !isReadable(place)) return false;
+  const { erasure } = obj;
+  return !erasure || erasure.membersOf(BOUND_DKEY, [0, ...erasure.parityCells]).includes(erasure.memberAt(place));
 }
 
 function placeOf(id: number): { readonly rank: number; readonly target: number } {

@@ -4,6 +4,7 @@ import type { DcCont } from '@daos/container/dc';
 
 import { checksummerOf } from '../../checksum.js';
 import { OBJ_CPD, ObjFlag, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
+import type { BoundGuard } from '../bound/guard.js';
 import type { ReplicaRoute } from '../replicas.js';
 import { watchLeader } from '../hedge/liveness.js';
 import { clientIdOf, requestHead, type HeadParts } from '../head.js';
@@ -57,7 +58,6 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
   private isUndecided = false;
   /** Each try deposits its values: they are erasure-coded and large enough, and no deposit has failed. */
   private isDirect: boolean;
-  private id: bigint;
   /** Leases end with their pool map: a shard may have moved to a target that has never heard of them. */
   private readonly leasedMapVersion: number | undefined;
 
@@ -67,10 +67,11 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
     given: readonly TxOperation[],
     private readonly reliance: Reliance,
     private readonly sessionFlags = 0,
+    readonly guard?: BoundGuard,
+    private id = cont.pool.system.hlc.get(),
   ) {
     this.scratch = given.some(({ obj }) => obj.erasure) ? new Scratch() : undefined;
     const operations = (this.operations = this.scratch ? spreadOperations(given, this.scratch) : given);
-    this.id = cont.pool.system.hlc.get();
     this.leasedMapVersion = sessionFlags & ObjFlag.LEASED ? cont.pool.map.version : undefined;
     this.encoded = encodeOperations(cont, operations, this.data);
     this.hasRead = operations.some(isReading);
@@ -98,8 +99,9 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
   async send({ timeoutMs, signal }: ObjOptions): Promise<Epoch> {
     const { reliance } = this;
     const options = { timeoutMs, signal, epoch: reliance.until };
+    const always = this.sessionFlags | (this.operations.some(({ obj }) => obj.isBounded) ? ObjFlag.KEEPS_BOUNDS : 0);
     for (let isRenamed = false; ; isRenamed = true) {
-      const flags = this.sessionFlags | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
+      const flags = always | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
       const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided };
       try {
         const { output } = await callRetrying(new CommitCall(this, this, options, flags, tx));
@@ -204,6 +206,10 @@ class CommitCall implements ShardCall<ObjCpdIn, ObjAnswer> {
     readonly flags: number,
     readonly tx: CallingTx,
   ) {}
+
+  get guard(): BoundGuard | undefined {
+    return this.route.guard;
+  }
 
   /** Known when the request is made. */
   get data(): readonly Uint8Array[] {

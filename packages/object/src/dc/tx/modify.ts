@@ -1,5 +1,6 @@
 import { Cond, type Iod } from '@daos/common';
 
+import { FIRST_BOUND } from '../../bound.js';
 import { TxOpKind } from '../../rpc.js';
 import { expectCells } from '../ec/expect.js';
 import type { DcLease } from '../lease/lease.js';
@@ -84,6 +85,11 @@ export async function txPunchKeys(
 /** Punches an object when the transaction commits: as a whole, or in some of its groups. */
 export function txPunchObject(tx: DcTx, obj: DcObject, groups = Array.from({ length: obj.groupCount }, (_, group) => group)): void {
   tx.add({ kind: TxOpKind.PUNCH_OBJECT, obj, groups, iods: [], values: [] });
+}
+
+/** As `txPunchObject`, for a bounded array. The commit adds the other groups within the bound. */
+export function txPunchBounded(tx: DcTx, obj: DcObject, isLikelySmall: boolean): void {
+  tx.add({ kind: TxOpKind.PUNCH_OBJECT, obj, groups: obj.groupsWithin(FIRST_BOUND), iods: [], values: [], isLikelySmall });
 }
 
 /** As `txPunchObject`, in the group of a dkey and in those that have been written by now. */

@@ -21,6 +21,8 @@ export interface TxOperation {
   readonly epochAt?: number | undefined;
   /** READ: only whether the key or object exists. */
   readonly isExistence?: boolean;
+  /** PUNCH_OBJECT of a bounded array: it probably has only its first chunk. */
+  readonly isLikelySmall?: boolean;
   /** Of an object with erasure code: which members of its groups do this; all, unless given. */
   readonly members?: readonly number[];
 }

@@ -43,6 +43,15 @@ export class TxRecord {
     this.dataBytes = dataBytes;
   }
 
+  /** Gives operations other groups. */
+  regroup(groupsOf: ReadonlyMap<TxOperation, readonly number[]>): void {
+    for (const [i, operation] of this.writes.entries()) {
+      const groups = groupsOf.get(operation);
+      if (groups) this.bodyBytes += bodyBytesOf((this.writes[i] = { ...operation, groups })) - bodyBytesOf(operation);
+    }
+    this.checkLimits(0, this.bodyBytes);
+  }
+
   note(read: TxRead): void {
     this.checkLimits(1, this.bodyBytes + readBytes(read));
     (this.reads ??= new TxReadSet()).add(read);

@@ -4,6 +4,8 @@ import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
 
 import { ObjFlag, type ObjAnswer } from '../../rpc.js';
+import type { BoundGuard } from '../bound/guard.js';
+import { TxBounds } from '../bound/tx_bounds.js';
 import { heldLeasesOf } from '../lease/held.js';
 import type { DcLease } from '../lease/lease.js';
 import { Reliance } from '../lease/reliance.js';
@@ -32,6 +34,8 @@ export interface TxOptions {
   readonly at?: Epoch | undefined;
   /** `ObjFlag.IN_SESSION` or `ObjFlag.LEASED`, for the commit. */
   readonly sessionFlags?: number | undefined;
+  /** @internal It is a single modification, which this keeps within the bound of its array. */
+  readonly guard?: BoundGuard | undefined;
 }
 
 /** When everything that belongs to a transaction has to be over, and what ends it earlier. */
@@ -60,6 +64,7 @@ export class DcTx {
   private restarts = 0;
   private triedFromMs = this.beganMs;
   private record = new TxRecord();
+  private bounds: TxBounds | undefined;
   /** Reads, and whatever else a commit waits for. */
   private underWay = 0;
   /** Called when the next of those ends. */
@@ -132,12 +137,14 @@ export class DcTx {
   add(operation: TxOperation): void {
     if (isReading(operation)) this.check(operation.obj);
     else this.checkWriting(operation.obj);
-    this.record.add(operation);
+    if (!operation.obj.isBounded || isReading(operation) || this.options.guard) this.record.add(operation);
+    else (this.bounds ??= new TxBounds(this.record)).add(operation);
   }
 
   /** What `add` would throw for a modification of this object. */
   checkWriting(obj: DcObject): void {
     this.check(obj);
+    if (this.isSending) throw new DaosError('NO_PERM', 'the transaction is committing');
     if (this.options.readOnly) throw new DaosError('NO_PERM', 'the transaction was opened for reading only');
   }
 
@@ -184,6 +191,12 @@ export class DcTx {
     this.isSending = true;
     try {
       if (this.expectations.length > 0) for (const look of this.expectations.splice(0)) await look();
+      let id: bigint | undefined;
+      if (this.bounds?.isEmpty === false) {
+        // A later ID would pass the fence of a session that is opened during these reads.
+        id = this.cont.pool.system.hlc.get();
+        await this.bounds.settle({ ...options, tx: this }, this.restarts === 0);
+      }
       this.current = 'committing';
       while (this.underWay > 0) await this.nextEnd();
       // a read that was under way may have failed
@@ -194,7 +207,7 @@ export class DcTx {
           const { modifications } = this.record;
           const givingWay = heldLeasesOf(this.cont).giveWayTo(modifications);
           if (givingWay) await givingWay;
-          this.sent = this.newCommit(modifications);
+          this.sent = this.newCommit(modifications, id);
         }
         this.commitEpoch = await this.sent.send(this.limited(options));
       }
@@ -242,7 +255,7 @@ export class DcTx {
     this.forget();
   }
 
-  private newCommit(modifications: readonly TxOperation[]): TxCommit {
+  private newCommit(modifications: readonly TxOperation[], id: bigint | undefined): TxCommit {
     const reliance = new Reliance();
     try {
       for (const lease of this.leases) {
@@ -250,7 +263,7 @@ export class DcTx {
         if (!mayRely || !reliance.add(lease)) this.record.add(lease.expectation);
       }
       const reads = { epoch: this.readEpoch, mapVersion: this.mapVersion };
-      return new TxCommit(this.cont, reads, this.record.operations, reliance, this.options.sessionFlags);
+      return new TxCommit(this.cont, reads, this.record.operations, reliance, this.options.sessionFlags, this.options.guard, id);
     } catch (error) {
       reliance.end();
       throw error;
@@ -261,6 +274,7 @@ export class DcTx {
     this.leases.length = 0;
     this.expectations.length = 0;
     this.record = new TxRecord();
+    this.bounds = undefined;
     this.sent = undefined;
   }
 

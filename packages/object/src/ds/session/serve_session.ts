@@ -1,6 +1,7 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError, IodType, QueryFlag, isDaosError, type Uuid } from '@daos/common';
 
+import { encodeChunk, isBounded } from '../../bound.js';
 import {
   BATCH_ITEMS_MAX,
   GRANT_BYTES_MAX,
@@ -17,6 +18,7 @@ import {
   type ShardAcquired,
   type ShardState,
 } from '../../rpc.js';
+import { readBound } from '../bound.js';
 import { awaitAllowance, chargeOf } from '../quota.js';
 import { answerOf, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import { acquire, hasEnded } from './admission.js';
@@ -96,7 +98,11 @@ async function stateOf(
   try {
     const found = handle.container.queryKey({ oid, flavours, epoch, flags: isArray ? LAST_EXTENT : 0, akey, mayFindNothing: true });
     const { dkey, recx, maxWrite: maxEpoch } = found;
-    if (dkey && recx) return { maxEpoch, last: [Buffer.from(dkey).readBigUInt64LE(), recx.idx, recx.nr] };
+    const last = dkey && recx && [Buffer.from(dkey).readBigUInt64LE(), recx.idx, recx.nr];
+    if (isBounded(handle.containerUuid, oid.oid)) {
+      return { maxEpoch, last, privateValue: encodeChunk(await readBound(handle.container, { unit: oid, flavours }, epoch)) };
+    }
+    if (last) return { maxEpoch, last };
     if (isArray || maxEpoch === 0n) return { maxEpoch };
     const request = { oid, flavours, epoch, flags: 0, dkey: PRIVATE_DKEY, iods: PRIVATE_IODS, bytesMax: PRIVATE_BYTES_MAX };
     const value = (await handle.container.fetch(request))[0]?.pieces[0]?.data;

@@ -7,7 +7,7 @@ import type { ModifiedPart } from '../lease/grants.js';
 import { makeInOrder } from '../make_in_order.js';
 import { awaitAllowance, chargeOf, isSuperblock } from '../quota.js';
 import { answerOf, type Admitted, type ObjTarget } from '../target.js';
-import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, isUpdate, TxParts } from './tx_parts.js';
+import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, isUpdate, TxParts, type TxPart } from './tx_parts.js';
 import { stepsOf, type TxStep } from './tx_steps.js';
 import type { ObjWrite, WriteTask } from '../write.js';
 
@@ -89,6 +89,7 @@ async function serveOperations(
   const {
     handle: { container, allowance },
   } = admitted;
+  const first = own[0] as TxPart;
   const task: WriteTask<ObjCpdIn> = {
     make: (dtx) => {
       // readers ask all shards, and only the leader knows until then
@@ -98,6 +99,7 @@ async function serveOperations(
     modifies,
     reads,
     container,
+    unit: { oid: first.op.oid, shard: first.shards[0] as number, layoutVersion: input.head.layoutVersion },
     isWide: !isOrdered,
     bytes: data.length,
     charge: () => charge && allowance?.refusal(charge),

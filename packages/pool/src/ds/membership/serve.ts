@@ -17,6 +17,7 @@ import {
 import type { ServiceRpc } from '../../service_rpc.js';
 import { upgradeShards } from '../integrity/shard_upgrade.js';
 import { serveHealth } from '../health/serve.js';
+import { poolEnableBounds } from '../ops/bounds.js';
 import { poolUpgrade } from '../ops/upgrade.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
@@ -42,6 +43,7 @@ export function serveMembership(system: PoolSystem): void {
       await poolUpgrade(service, request);
       await service.duties?.spreadProps();
       await upgradeShards(system, service);
+      await poolEnableBounds(system, service);
       return { body: {} };
     },
     SERVER,

@@ -13,7 +13,7 @@ import {
 import type { RdbTx } from '@daos/rdb';
 
 import { encodeU32, encodeUuid } from './codec.js';
-import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from './layout.js';
+import { BoundsState, PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from './layout.js';
 import { poolPropsCreate } from './pool_props.js';
 import { OPS_PER_SECOND_MAX } from './svc_ops.js';
 
@@ -47,6 +47,7 @@ export function poolBootstrap(tx: RdbTx, params: PoolBootstrap, capacityBytes: n
   tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
   storeProps(tx, params, map);
   tx.update(PATH_ROOT, PoolKey.GLOBAL_VERSION, encodeU32(POOL_GLOBAL_VERSION));
+  tx.update(PATH_ROOT, PoolKey.BOUNDS, encodeU32(BoundsState.UNCHECKED));
   tx.update(PATH_ROOT, PoolKey.CONNECTABLE, encodeU32(1));
   tx.update(PATH_ROOT, PoolKey.NHANDLES, encodeU32(0));
   tx.createKvs(PATH_ROOT, PoolKey.HANDLES);

@@ -3,6 +3,9 @@ import { RDB_ROOT, rdbStringKey, type RdbPath } from '@daos/rdb';
 /** Version of the metadata layout that is written, and the newest that is understood. */
 export const POOL_GLOBAL_VERSION = 4;
 
+/** Whether new files are bounded arrays. `UNCHECKED`: they are if all engines turn out to support that. */
+export const BoundsState = { OFF: 0, UNCHECKED: 1, ON: 2 } as const;
+
 /** Keys of the root KVS. Container metadata lives in the same one: its keys are in the container service. */
 export const PoolKey = {
   MAP_VERSION: rdbStringKey('map_version'),
@@ -12,6 +15,8 @@ export const PoolKey = {
   ACL: rdbStringKey('acl'),
   LABEL: rdbStringKey('label'),
   GLOBAL_VERSION: rdbStringKey('global_version'),
+  /** A `BoundsState`; absent in pools of earlier releases. */
+  BOUNDS: rdbStringKey('array_bounds_v1'),
   CONNECTABLE: rdbStringKey('connectable'),
   NHANDLES: rdbStringKey('nhandles'),
   HANDLES: rdbStringKey('handles'),

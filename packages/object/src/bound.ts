@@ -1,0 +1,61 @@
+// The stored format of bounded arrays; see docs/bounds.md.
+import { DaosError, IodType, ObjectType, objectClassById, objectIdClassId, objectIdType } from '@daos/common';
+import type { Iod, ObjectId, Uuid } from '@daos/common';
+
+import { PRIVATE_AKEY } from './rpc.js';
+
+/** The bound of an array without a record. */
+export const FIRST_BOUND = 1n;
+export const NO_BOUND = 2n ** 64n - 1n;
+export const BOUND_BYTES = 8;
+/** It is stored in the group of `FIRST_DKEY`. */
+export const BOUND_DKEY = encodeChunk(0n);
+export const FIRST_DKEY = encodeChunk(FIRST_BOUND);
+export const BOUND_IOD: Iod = { akey: PRIVATE_AKEY, type: IodType.SINGLE, size: 0, recxs: [] };
+
+const BOUND_FACTOR = 8n;
+/** The bits of an ID's low word that hold the mark. They spare those of inode numbers, and two by which recoveries advance the allocator. */
+const MARK_MASK = 0xffff_fcff_0000_0000n;
+const MARK_BIT = 1n << 63n;
+
+/** Makes the byte arrays with this allocated low word bounded, if it has room for the mark. */
+export function withBoundMark(container: Uuid, lo: bigint): bigint {
+  return (lo & MARK_MASK) === 0n ? lo | markOf(container) : lo;
+}
+
+/** Whether an object keeps a bound. One that a single replica holds entirely needs none. */
+export function isBounded(container: Uuid, oid: ObjectId): boolean {
+  if (oid.lo < MARK_BIT || objectIdType(oid) !== ObjectType.ARRAY_BYTE || (oid.lo & MARK_MASK) !== markOf(container)) return false;
+  const found = objectClassById(objectIdClassId(oid));
+  return found !== undefined && (found.groupCount > 1 || found.kind === 'ec');
+}
+
+/** The bound that the writer of a chunk sets. */
+export function boundFor(chunk: bigint, groupCount: number): bigint {
+  if (chunk <= FIRST_BOUND) return FIRST_BOUND;
+  for (let bound = BOUND_FACTOR; bound < groupCount; bound *= BOUND_FACTOR) if (chunk <= bound) return bound;
+  return NO_BOUND;
+}
+
+/** A chunk's number as a dkey, or as the value of a record. */
+export function encodeChunk(chunk: bigint): Buffer {
+  const bytes = Buffer.alloc(BOUND_BYTES);
+  bytes.writeBigUInt64LE(chunk);
+  return bytes;
+}
+
+export function decodeChunk(bytes: Uint8Array): bigint {
+  if (bytes.length !== BOUND_BYTES) throw new DaosError('INVAL', `a chunk number must be ${BOUND_BYTES} bytes, got ${bytes.length}`);
+  return Buffer.from(bytes.buffer, bytes.byteOffset, BOUND_BYTES).readBigUInt64LE();
+}
+
+/** Targets read the record without its checksum, so a value that is no power of two stands for all groups. */
+export function decodeBound(record: Uint8Array | undefined): bigint {
+  const bound = record?.length ? decodeChunk(record) : FIRST_BOUND;
+  return bound > 0n && (bound & (bound - 1n)) === 0n ? bound : NO_BOUND;
+}
+
+/** It depends on the container, so that a copy by a program that knows no bounds is an ordinary array. */
+function markOf(container: Uuid): bigint {
+  return ((BigInt(parseInt(container.slice(-8), 16)) << 32n) & MARK_MASK) | MARK_BIT;
+}
