@@ -1,4 +1,4 @@
-import type { ArrayObject, Container, DaosObject, FileMetrics, Transaction, Tx } from '@daos/client';
+import type { ArrayObject, Container, DaosObject, FileMetrics, NearIds, Transaction, Tx } from '@daos/client';
 import { DaosError, objectClassParse, objectIdClassId, type Epoch, type ObjectId } from '@daos/common';
 
 import { DfsError, errorOfCall, unlessDer } from './error.js';
@@ -9,12 +9,15 @@ import { pathText, type PathLike } from './name.js';
 import { BrokenLinks } from './names/link.js';
 import { OidAllocator } from './oid_allocator.js';
 import { OpenInodes } from './open_inodes.js';
-import { classOf, type ObjectKind } from './rules/placement.js';
+import { DirectoryShares, NEAR_FILES_MAX } from './rules/directory_shares.js';
+import { classOf, isPlacedNear, type ObjectKind } from './rules/placement.js';
 import { Orphans } from './session/orphans.js';
 import { Session } from './session/session.js';
 
 /** Each attempt but the first follows a rename or removal of a directory by another client. */
 const ATTEMPTS_MAX = 64;
+/** Nothing waits for a count of entries, so it must not outlive the mount for long. */
+const COUNT_TIMEOUT_MS = 2000;
 /** Seconds are stored in 64 bits. */
 const TIME_NS_END = 2n ** 63n * 1_000_000_000n;
 
@@ -24,9 +27,17 @@ const TIME_FIELDS = ['mtimeNs', 'atimeNs'] as const;
 /** What callers may put into an inode. */
 type InodeNumbers = { readonly [Name in (typeof ID_FIELDS | typeof TIME_FIELDS)[number]]?: Inode[Name] | undefined };
 
+/** Without its ID, a new file is not placed with its entry. */
+type ParentInode = Pick<Inode, 'objectClass'> & Partial<Pick<Inode, 'oid' | 'chunkSize'>>;
+
 /** What all handles of one mount share. */
 export class FileSystem {
   private readonly oids: OidAllocator;
+  private readonly nearIds: NearIds | undefined;
+  private readonly shares = new DirectoryShares(async (directory) => {
+    const options = { limit: NEAR_FILES_MAX, timeoutMs: COUNT_TIMEOUT_MS };
+    return (await this.openDirectoryObject(directory).listDkeys(undefined, options)).items.length;
+  });
   /** Absent when this process keeps no metrics. */
   readonly metrics: FileMetrics | undefined;
   readonly folders = new FolderCache();
@@ -50,6 +61,7 @@ export class FileSystem {
       undefined,
       () => container.handleId,
     );
+    this.nearIds = container.nearIds?.();
     this.session = new Session(container, shared);
     this.orphans = new Orphans(this);
   }
@@ -112,14 +124,14 @@ export class FileSystem {
   }
 
   /** The object ID of a new entry in a directory. */
-  async newOid(parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): Promise<ObjectId> {
-    return this.oidFrom(await this.oids.next(), parent, kind);
+  async newOid(parent: ParentInode, kind: ObjectKind): Promise<ObjectId> {
+    return this.placed(await this.oids.next(), parent, kind);
   }
 
   /** As `newOid`, without waiting. A promise when the caller has to wait for it and ask again. */
-  takeOid(parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectId | Promise<void> {
+  takeOid(parent: ParentInode, kind: ObjectKind): ObjectId | Promise<void> {
     const user = this.oids.nextNow();
-    return user instanceof Promise ? user : this.oidFrom(user, parent, kind);
+    return user instanceof Promise ? user : this.placed(user, parent, kind);
   }
 
   /** The class ID that `newOid` would choose. */
@@ -141,6 +153,16 @@ export class FileSystem {
   /** Chunk size of a file: its own, else the container's default. */
   chunkSizeOf(inode: Pick<Inode, 'chunkSize'>): number {
     return inode.chunkSize || this.superblock.chunkSize;
+  }
+
+  private placed(user: ObjectId, parent: ParentInode, kind: ObjectKind): ObjectId {
+    const { nearIds, shares } = this;
+    const oid = this.oidFrom(user, parent, kind);
+    if (!kind.isFile) shares.addNew(oid);
+    if (!kind.isFile || !kind.name || !parent.oid || !nearIds) return oid;
+    const chunkSize = this.chunkSizeOf({ chunkSize: kind.chunkSize ?? parent.chunkSize ?? 0 });
+    if (!isPlacedNear(nearIds, shares, parent.oid, { oid, bytes: kind.bytes, chunkSize })) return oid;
+    return nearIds.choose(oid, { oid: parent.oid, dkey: kind.name }, () => this.oids.nextAllocated());
   }
 
   private oidFrom(user: ObjectId, parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectId {

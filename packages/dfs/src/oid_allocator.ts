@@ -38,12 +38,17 @@ export class OidAllocator {
 
   /** As `next`, without waiting. A promise when the caller has to wait for it and ask again. */
   nextNow(): ObjectId | Promise<void> {
+    return this.nextAllocated() ?? (this.allocating ??= this.allocate().finally(() => (this.allocating = undefined)));
+  }
+
+  /** As `next`; undefined when that would take an RPC. */
+  nextAllocated(): ObjectId | undefined {
     if (this.handle !== this.currentHandle()) this.lo = undefined;
     const { lo, hi } = this;
-    if (lo === undefined) return (this.allocating ??= this.allocate().finally(() => (this.allocating = undefined)));
+    if (lo === undefined) return undefined;
     this.hi = (hi + STEP) % WORD;
     if (this.hi === this.hiFirst) this.lo = undefined;
-    return lo === 0n && hi <= 1 ? this.nextNow() : { hi: BigInt(hi), lo };
+    return lo === 0n && hi <= 1 ? this.nextAllocated() : { hi: BigInt(hi), lo };
   }
 
   private async allocate(): Promise<void> {

@@ -42,7 +42,7 @@ export class Placement implements PlacementMap {
   private readonly layouts = new LayoutCache();
   private readonly anyUp: boolean;
   /** Shards may have a second place, or another one than they will keep. */
-  private readonly isChanging: boolean;
+  readonly isChanging: boolean;
 
   /** `sharesTargets`: see `poolPlacement`. Without it, an object with more shards than the pool has targets is DER_INVAL, as in DAOS. */
   constructor(

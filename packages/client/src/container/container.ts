@@ -13,13 +13,14 @@ import {
 } from '@daos/common';
 import { dcContAllocFileOids, dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
-import { DcTx, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession, withBoundMark } from '@daos/object/dc';
+import { DcTx, NearIds, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession, withBoundMark } from '@daos/object/dc';
 import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
 
 import { ARRAY_AKEY } from '../array/array_cells.js';
 import { ClientArray } from '../array/array.js';
 import { ClientContainerMetadata } from './container_metadata.js';
 import type { Container, NamedObject, NamedOptions, ObjectIdTable, PropValue } from './container_types.js';
+import { integerKey } from '../keys.js';
 import { ClientKv } from '../kv.js';
 import { ContainerNames } from '../names.js';
 import { ClientObject } from '../object.js';
@@ -188,6 +189,10 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   arrayFromGlobal(handle: Uint8Array, options: { mode?: 'ro' | 'rw' } = {}): ArrayObject {
     this.check();
     return ClientArray.fromGlobal(this.dc, handle, options.mode);
+  }
+
+  nearIds(): NearIds {
+    return new NearIds(this.dc, integerKey(1n));
   }
 
   leaseSession(): LeaseSession {

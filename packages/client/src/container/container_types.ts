@@ -1,5 +1,5 @@
 import type { Epoch, ObjectId, Uuid } from '@daos/common';
-import type { LeaseSession } from '@daos/object/dc';
+import type { LeaseSession, NearIds } from '@daos/object/dc';
 
 import type {
   ArrayObject,
@@ -223,6 +223,8 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
    * sends nothing until it is used, and ends with the handle. Not a stable interface.
    */
   leaseSession(): LeaseSession;
+  /** A new chooser of IDs for arrays whose first chunk is stored with a key of another object. No RPC. Not a stable interface. */
+  nearIds?(): NearIds;
   /** Begins a transaction: give it to the operations that belong to it. No RPC. */
   txOpen(options?: OpOptions & TxOptions): Promise<Transaction>;
   /**

@@ -144,7 +144,7 @@ export class EntryBatches {
         throw new DfsError('EFBIG', 'create', spot.path, `${content.length} bytes are too many for a batch; use writeFile`);
       }
       const target = body.kind === 'symlink' ? toBytes(body.target) : undefined;
-      const plain = await blueprintOf(this.fs, spot, 'create', TYPES[body.kind], attributes, { target });
+      const plain = await blueprintOf(this.fs, spot, 'create', TYPES[body.kind], attributes, { target, bytes: content?.length });
       const xattrs = storedXattrs(attributes, spot.path);
       const blueprint: Blueprint = (parent) => {
         const { inode, xattrs: inherited } = plain(parent);

@@ -8,6 +8,7 @@ import { OTYPE_FILE, SPECIAL_TYPES, S_IFDIR, S_IFLNK, S_IFREG, isDirectory, isFi
 import { nameBytes, toBytes, type PathLike } from '../name.js';
 import { effectiveGid, effectiveUid, processUser } from '../process_user.js';
 import { asParent, checkSymlinkTarget, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
+import type { ObjectKind } from '../rules/placement.js';
 import { linksOfCreate, parentAt, refreshParent } from './inheritance.js';
 import { leasesOf } from './link.js';
 import { findEntry, placeOf } from './shared_inodes.js';
@@ -87,7 +88,7 @@ export async function blueprintOf(
   syscall: string,
   type: number,
   options: CreateOptions,
-  given: Pick<Creation, 'rdev' | 'target'> & { readonly oid?: ObjectId } = {},
+  given: Pick<Creation, 'rdev' | 'target'> & Pick<ObjectKind, 'bytes'> & { readonly oid?: ObjectId } = {},
 ): Promise<Blueprint> {
   const { path } = spot;
   const { uid = effectiveUid(), gid = effectiveGid(), mode = type === S_IFDIR ? 0o777 : 0o666, ignoresDefaultAcl } = options;
@@ -106,7 +107,8 @@ export async function blueprintOf(
   checkInodeFields(creation, syscall, path);
   if (type === S_IFLNK) checkSymlinkTarget(given.target, path);
   const chunkSize = options.chunkSize === undefined || type !== S_IFREG ? undefined : checkedChunkSize(options.chunkSize, syscall, path);
-  const oid = given.oid ?? (await newOidAt(fs, spot, syscall, type, options.class));
+  const kind = { isFile: type === S_IFREG, className: options.class, name: spot.name, bytes: given.bytes, chunkSize };
+  const oid = given.oid ?? (await newOidAt(fs, spot, syscall, kind));
   return (parent) => {
     const entry = newEntry(parent, creation, oid, nowNs(), fs.superblock.extension !== undefined);
     return chunkSize === undefined ? entry : { ...entry, inode: { ...entry.inode, chunkSize } };
@@ -181,7 +183,7 @@ export async function storeFile(fs: FileSystem, spot: Spot, content: Uint8Array,
   let inode: Inode;
   let isWhole: boolean;
   try {
-    const blueprint = await blueprintOf(fs, spot, 'writeFile', S_IFREG, options);
+    const blueprint = await blueprintOf(fs, spot, 'writeFile', S_IFREG, options, { bytes: content.length });
     isWhole = fitsCommit(fs, { chunkSize: options.chunkSize ?? spot.parent.chunkSize }, content);
     const store: Store = (change, created) => writeWhole(change, created.inode, content);
     ({ inode } = await createEntry(fs, spot, 'writeFile', blueprint, isWhole && content.length > 0 ? store : undefined));
@@ -202,9 +204,10 @@ export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, opt
 }
 
 /** A pool with excluded ranks may have too few targets for a new object of the class. That is no error if the entry exists already. */
-async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, type: number, className: string | undefined): Promise<ObjectId> {
+async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, kind: ObjectKind): Promise<ObjectId> {
+  const { className } = kind;
   try {
-    return await fs.newOid(spot.parent, { isFile: type === S_IFREG, className });
+    return await fs.newOid(spot.parent, kind);
   } catch (error) {
     const isUnfit = isDaosError(error, 'INVAL') && (!className || objectClassParse(className) !== undefined);
     const found = isUnfit && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));

@@ -1,13 +1,14 @@
 // Where a new object is placed. Its class decides over how many targets it spreads, and its ID on which.
-import type { ObjectCreateOptions } from '@daos/client';
-import { ClassHint, objectClassName } from '@daos/common';
+import type { NearIds, ObjectCreateOptions } from '@daos/client';
+import { ClassHint, objectClassName, objectIdClass, type ObjectId } from '@daos/common';
 
 import type { Inode, Superblock } from '../layout.js';
+import type { DirectoryShares } from './directory_shares.js';
 
-/** Files are placed near their entries until a directory has so many. A large one must not fill its target with first chunks. */
-const NEAR_ENTRIES_MAX = 128;
-/** IDs that are tried for a file near its entry. In a pool of more groups than that, too few would be. */
-export const NEAR_TRIES_MAX = 8;
+/** A larger file gains little from being stored with its entry, and should not share one target's bandwidth with its siblings. */
+const NEAR_FILE_BYTES_MAX = 64 * 1024;
+/** A file is wide when it has shards on more than this part of the targets. */
+const WIDE_COVERAGE = 0.5;
 
 /** What is known about a new object. */
 export interface ObjectKind {
@@ -17,6 +18,12 @@ export interface ObjectKind {
   readonly className?: string | undefined;
   /** The file is complete, and fits into one chunk. */
   readonly isSmall?: boolean;
+  /** The name of its entry, if it is created with one. */
+  readonly name?: Buffer | undefined;
+  /** The size of a file that is created with its content. */
+  readonly bytes?: number | undefined;
+  /** The chunk size that the caller has chosen. */
+  readonly chunkSize?: number | undefined;
 }
 
 /**
@@ -37,9 +44,16 @@ export function hintOf(hints: string, isFile: boolean): number {
 }
 
 /**
- * Whether a file should start on the targets of its entry, so that its commit has the fewest participants. Clients that do not count
- * a directory's entries leave it to chance, which spreads the files evenly.
+ * Whether a file should start on the targets of its entry, where one commit creates or removes both and one request reads both. A file of
+ * unknown size does only if its further chunks go elsewhere. A directory that spans all targets needs no limit.
  */
-export function isPlacedNear(entryCount: number, groupCount: number): boolean {
-  return entryCount <= NEAR_ENTRIES_MAX && groupCount <= NEAR_TRIES_MAX;
+export function isPlacedNear(
+  ids: NearIds,
+  shares: DirectoryShares,
+  directory: ObjectId,
+  file: { readonly oid: ObjectId; readonly bytes: number | undefined; readonly chunkSize: number },
+): boolean {
+  const isWide = objectIdClass(file.oid).groupCount > 1 && ids.coverageOf(file.oid) > WIDE_COVERAGE;
+  if (file.bytes === undefined ? !isWide : file.bytes > NEAR_FILE_BYTES_MAX) return false;
+  return ids.coverageOf(directory) >= 1 || shares.take(directory, file.bytes ?? file.chunkSize);
 }

@@ -20,6 +20,7 @@ export { DcLease } from './lease/lease.js';
 export { dcObjKeepRoster, dcObjLacks } from './lease/rosters.js';
 export { dcObjLife, type ObjLife } from './life.js';
 export { dcObjPunchMany, dcObjUpdateMany, type DkeyUpdate } from './modify_many.js';
+export { NearIds } from './near_ids.js';
 export { DcObject, dcObjOpen } from './object.js';
 export { dcObjListAll } from './list/oids.js';
 export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjPunchSmall, dcTxPunchGroup } from './punch.js';

@@ -1,6 +1,6 @@
 import type { ObjectId, PoolMap } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
-import { poolPlacement, type ObjectLayout, type Placement } from '@daos/placement';
+import { poolPlacement, type ObjectLayout, type PlaceOptions, type Placement, type ShardPlace } from '@daos/placement';
 
 export type { ObjectLayout } from '@daos/placement';
 
@@ -9,10 +9,24 @@ const placements = new WeakMap<PoolMap, Placement>();
 
 /** Where an object of a container lives on a version of the pool map. */
 export function computeLayout(map: PoolMap, oid: ObjectId, cont: DcCont): ObjectLayout {
+  return placementOf(map).placeObject(oid, optionsOf(cont));
+}
+
+/** One group of an object, without the cost of those after it. Undefined while shards are moving, when that takes the whole layout. */
+export function computeGroup(cont: DcCont, oid: ObjectId, group: number): readonly ShardPlace[] | undefined {
+  const placement = placementOf(cont.pool.map);
+  return placement.isChanging ? undefined : placement.placeGroup(oid, group, optionsOf(cont));
+}
+
+function placementOf(map: PoolMap): Placement {
   let placement = placements.get(map);
   if (!placement) {
     placement = poolPlacement(map);
     placements.set(map, placement);
   }
-  return placement.placeObject(oid, { faultLevel: cont.redundancyLevel, layoutVersion: cont.objectVersion, forClients: true });
+  return placement;
+}
+
+function optionsOf(cont: DcCont): PlaceOptions {
+  return { faultLevel: cont.redundancyLevel, layoutVersion: cont.objectVersion, forClients: true };
 }

@@ -44,7 +44,7 @@ export class Names {
     if (name && this.view.entry(holder, name)) throw this.view.error('EEXIST', parent, name);
     const type = creation.mode & S_IFMT;
     if (type === S_IFLNK) checkSymlinkTarget(creation.target, parent.path);
-    const oid = this.context.store.newOid(parent.inode, type === S_IFREG, name, holder.entries.size);
+    const oid = this.context.store.newOid(parent.inode, type === S_IFREG, name);
     if (oid instanceof Promise) waitFor(oid);
     return this.change.create(holder, name, newEntry(asParent(parent), creation, oid, this.change.nowNs, true));
   }

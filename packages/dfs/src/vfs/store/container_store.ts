@@ -8,16 +8,14 @@ import {
   type LeaseSession,
   type ObjectState,
 } from '@daos/client';
-import { DaosError, isDaosError, objectIdClass, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
+import { DaosError, isDaosError, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, modifiedEpochOf } from '../../directory_times.js';
 import { ENTRY_IODS, NO_XATTRS, entryFetchXattrs, entryOf, xattrKey, type Xattrs } from '../../entry.js';
 import type { FileSystem } from '../../file_system.js';
 import { isDirectory, type Inode } from '../../layout.js';
-import { FIRST_CHUNK } from '../../names/change.js';
 import { isReference, sharedName } from '../../names/shared_inodes.js';
-import { NEAR_TRIES_MAX, isPlacedNear } from '../../rules/placement.js';
 import { NO_CONTENT } from '../cache/node.js';
 import { CommitWriter } from './commit_writer.js';
 import { reach } from './reach.js';
@@ -63,20 +61,9 @@ export class ContainerStore implements VfsStore {
     return this.fs.chunkSizeOf(inode);
   }
 
-  newOid(parent: Inode, isFile: boolean, name: Buffer | undefined, entryCount: number): ObjectId | Promise<void> {
-    const { fs, leases } = this;
-    fs.requireWritable('create', '');
-    let best = fs.takeOid(parent, { isFile });
-    if (!isFile || !name || best instanceof Promise || !isPlacedNear(entryCount, objectIdClass(best).groupCount)) return best;
-    const wanted = leases.targetsOf(parent.oid, name);
-    const distanceOf = (oid: ObjectId): number => leases.targetsOf(oid, FIRST_CHUNK).filter((target) => !wanted.includes(target)).length;
-    for (let tries = 1, least = distanceOf(best); least > 0 && tries < NEAR_TRIES_MAX; tries++) {
-      const oid = fs.takeOid(parent, { isFile });
-      if (oid instanceof Promise) return oid;
-      const distance = distanceOf(oid);
-      if (distance < least) [best, least] = [oid, distance];
-    }
-    return best;
+  newOid(parent: Inode, isFile: boolean, name: Buffer | undefined): ObjectId | Promise<void> {
+    this.fs.requireWritable('create', '');
+    return this.fs.takeOid(parent, { isFile, name });
   }
 
   targetsOf(inode: Inode, offset: bigint, length: number): number[] {

@@ -112,11 +112,8 @@ export interface VfsStore {
   chunkSizeOf(inode: Inode): number;
   array(inode: Inode): Pick<ArrayObject, 'countStored' | 'seek' | 'grow' | 'clear'>;
 
-  /**
-   * An ID for a new child of `parent`, which is known to have `entryCount` entries; a promise when the caller has to wait for it and ask
-   * again.
-   */
-  newOid(parent: Inode, isFile: boolean, name: Buffer | undefined, entryCount: number): ObjectId | Promise<void>;
+  /** An ID for a new child of `parent`; a promise when the caller has to wait for it and ask again. */
+  newOid(parent: Inode, isFile: boolean, name: Buffer | undefined): ObjectId | Promise<void>;
   /** The targets that store a range of a file. */
   targetsOf(inode: Inode, offset: bigint, length: number): readonly number[];
   /** Undefined when this client's session is registered and alive, which it must be to own an orphan. */

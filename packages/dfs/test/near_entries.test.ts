@@ -1,0 +1,129 @@
+import { integerKey, type Container, type DaosObject, type ObjectCreateOptions } from '@daos/client';
+import { generateOid, objectClassByName, poolMapBuild, type ObjectId } from '@daos/common';
+import { DcObject, NearIds } from '@daos/object/dc';
+
+import { FileSystem } from '../src/file_system.js';
+import type { Superblock } from '../src/layout.js';
+
+const FIRST_CHUNK = integerKey(1n);
+const SMALL = { bytes: 4000 };
+
+/** The placement of a pool, without its servers. */
+class Pool {
+  entries = 0;
+  listings = 0;
+  private lo = 0n;
+  readonly cont: DcObject['cont'];
+
+  constructor(
+    ranks: number,
+    targetsPerRank: number,
+    private readonly redundancyFactor = 0,
+  ) {
+    const map = poolMapBuild({ ranks: Array.from({ length: ranks }, (_, rank) => rank), targetsPerRank });
+    this.cont = { pool: { map, system: {} }, redundancyFactor, redundancyLevel: 1, objectVersion: 2 } as DcObject['cont'];
+  }
+
+  client(): FileSystem {
+    const { cont, redundancyFactor } = this;
+    const listDkeys = (_: unknown, { limit }: { limit: number }) => {
+      this.listings++;
+      return Promise.resolve({ items: Array(Math.min(limit, this.entries)) });
+    };
+    const container = {
+      allocOids: () => Promise.resolve(++this.lo),
+      nearIds: () => new NearIds(cont, FIRST_CHUNK),
+      objOpen: () => ({ listDkeys }),
+      generateOid: (user: ObjectId, type: number, create: ObjectCreateOptions) => {
+        const classId = objectClassByName(String(create.class))?.id ?? 0;
+        return generateOid({ user, type, classId, redundancyFactor, ...cont.pool.map.space(1) });
+      },
+    };
+    const superblock = { hints: '', fileClass: 0, directoryClass: 0, chunkSize: 1 << 20 } as Superblock;
+    return new FileSystem(container as unknown as Container, superblock, true, { oid: { hi: 0n, lo: 0n } } as DaosObject);
+  }
+
+  /** Creates files in a directory, by default a new one. */
+  async create(fs: FileSystem, count: number, kind: { bytes?: number; className?: string }, directory?: ObjectId) {
+    const parent = { objectClass: 0, oid: directory ?? (await newDirectory(fs)) };
+    const holder = new DcObject(this.cont, parent.oid, false);
+    const files = [];
+    for (let i = 0; i < count; i++) {
+      const name = Buffer.from(`f${this.entries++}`);
+      const file = new DcObject(this.cont, await fs.newOid(parent, { isFile: true, name, ...kind }), false);
+      const targets = file.placesOf(file.groupOf(FIRST_CHUNK)).map(({ targetId }) => targetId);
+      const isNear = holder.placesOf(0).every(({ targetId }) => targets.includes(targetId));
+      files.push({ oid: file.oid, targets, isNear, isOnLeader: targets.includes(holder.leaderOf(name).targetId) });
+    }
+    return files;
+  }
+}
+
+const newDirectory = (fs: FileSystem) => fs.newOid({ objectClass: 0 }, { isFile: false });
+const nearOf = (files: { isNear: boolean }[]) => files.filter(({ isNear }) => isNear).length;
+
+describe('the first chunk of a new file', () => {
+  it.each([
+    [1, 2, 0, 'SX'],
+    [2, 8, 0, 'SX'],
+    [3, 2, 1, 'RP_2GX'],
+    [4, 2, 2, 'RP_3GX'],
+  ])('is on the targets of its entry: %d ranks of %d targets, rd_fac %d', async (ranks, targets, factor, className) => {
+    const pool = new Pool(ranks, targets, factor);
+    const files = await pool.create(pool.client(), 200, { ...SMALL, className });
+    expect(nearOf(files)).toBeGreaterThan(195);
+    expect([new Set(files.map(({ oid }) => oid.hi)).size, pool.listings]).toEqual([200, 0]);
+  });
+
+  it.each([
+    [0, 'SX'],
+    [1, 'RP_2GX'],
+  ])('is on the leader of its entry among 256 targets, once the client has spare IDs: rd_fac %d', async (factor, className) => {
+    const pool = new Pool(32, 8, factor);
+    const fs = pool.client();
+    const files = await pool.create(fs, 300, { ...SMALL, className });
+    for (let i = 0; i < 20; i++) files.push(...(await pool.create(fs, 5, { ...SMALL, className })));
+    expect(files.slice(-100).filter(({ isOnLeader }) => isOnLeader).length).toBeGreaterThan(80);
+    expect(new Set(files.map(({ oid }) => oid.hi)).size).toBe(files.length);
+  });
+
+  it('is searched for among fewer IDs where each costs more', async () => {
+    const pool = new Pool(128, 8);
+    const fs = pool.client();
+    const [oid, first] = [await newDirectory(fs), await fs.newOid({ objectClass: 0 }, { isFile: true })];
+    let hi = 0n;
+    new NearIds(pool.cont, FIRST_CHUNK).choose(first, { oid, dkey: Buffer.from('f') }, () => ({ hi: ++hi, lo: first.lo }));
+    expect([1n, 2n]).toContain(hi);
+  });
+
+  it.each([[{ bytes: 100_000 }], [{ className: 'S1' }], [{ className: 'S4' }]])('is anywhere if it may fill a target: %j', async (kind) => {
+    const pool = new Pool(2, 8);
+    expect(nearOf(await pool.create(pool.client(), 100, kind))).toBeLessThan(30);
+  });
+
+  it.each([
+    [SMALL, 2048],
+    [{}, 128],
+  ])('is spread evenly once its directory has its share: %j, %d files', async (kind, share) => {
+    const pool = new Pool(2, 4);
+    const files = await pool.create(pool.client(), share + 8000, kind);
+    expect(nearOf(files.slice(0, share))).toBe(share);
+    for (let target = 0; target < 8; target++) {
+      expect(Math.abs(files.slice(share).filter(({ targets }) => targets[0] === target).length - 1000)).toBeLessThan(200);
+    }
+  });
+
+  it.each([1, 20, 400])('keeps to that share when many clients create %d files each', async (each) => {
+    const pool = new Pool(2, 4);
+    const directory = await newDirectory(pool.client());
+    let near = 0;
+    while (pool.entries < 2000) near += nearOf(await pool.create(pool.client(), each, {}, directory));
+    expect(near).toBeLessThan(2000 / 8 + 2 * 128);
+  });
+
+  it('is with its entry in a small directory of another client, for a few listings', async () => {
+    const pool = new Pool(2, 4);
+    expect(nearOf(await pool.create(pool.client(), 500, SMALL, await newDirectory(pool.client())))).toBeGreaterThan(490);
+    expect(pool.listings).toBe(7);
+  });
+});
