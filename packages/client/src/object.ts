@@ -72,8 +72,12 @@ export class ClientObject implements DaosObject {
     return dcObjFetch(this.dc, keyBytes(dkey), iods.map(fetchIod), iods.map(intoOf), readOptions(tx ?? this.at, options));
   }
 
-  async fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], options?: OpOptions): Promise<FetchedValue[][]> {
-    return dcObjFetchMany(this.dc, dkeys.map(keyBytes), iods.map(fetchIod), readOptions(this.at, options));
+  async fetchMany(
+    dkeys: readonly Key[],
+    iods: readonly FetchIod[],
+    options?: OpOptions & { tx?: Tx | undefined },
+  ): Promise<FetchedValue[][]> {
+    return dcObjFetchMany(this.dc, dkeys.map(keyBytes), iods.map(fetchIod), readOptions(options?.tx ?? this.at, options));
   }
 
   lease(dkey: Key, iods: readonly UpdateIod[]): Lease {

@@ -162,7 +162,7 @@ export interface DaosObject extends AsyncDisposable {
     options?: OpOptions & { flags?: number; sizeOnly?: boolean },
   ): Promise<FetchedValue[]>;
   /** As `fetch` for each of the dkeys, in one RPC per redundancy group. For small values; `into` is not used. */
-  fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], options?: OpOptions): Promise<FetchedValue[][]>;
+  fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], options?: OpOptions & { tx?: Tx | undefined }): Promise<FetchedValue[][]>;
   /** A lease on values as `Transaction.expect` takes them, of 1 KiB at most. Nothing is asked now. */
   lease(dkey: Key, iods: readonly UpdateIod[]): Lease;
   /**

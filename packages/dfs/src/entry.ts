@@ -43,6 +43,17 @@ export async function entryFetch(folder: DaosObject, name: Buffer, tx?: Tx): Pro
   return inodeOf(value);
 }
 
+/** As `entryFetch` for each name, with one RPC per redundancy group. */
+export async function entryFetchMany(folder: DaosObject, names: readonly Buffer[], tx?: Tx): Promise<(Inode | undefined)[]> {
+  return (await folder.fetchMany(names, [INODE_IOD], { tx })).map(([value]) => inodeOf(value));
+}
+
+/** As `entryFetchOid` for each name, with one RPC per redundancy group. */
+export async function entryFetchOids(folder: DaosObject, names: readonly Buffer[], tx?: Tx): Promise<(ObjectId | undefined)[]> {
+  if (names.length === 1) return [await entryFetchOid(folder, names[0] as Buffer, tx)];
+  return (await folder.fetchMany(names, [OID_IOD], { tx })).map(([value]) => (value?.present.length ? decodeOid(value.data) : undefined));
+}
+
 /** The object that an entry names, undefined when there is none. */
 export async function entryFetchOid(folder: DaosObject, name: Buffer, tx?: Tx): Promise<ObjectId | undefined> {
   const [value] = await folder.fetch(tx, name, [OID_IOD]);

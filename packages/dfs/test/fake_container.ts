@@ -252,8 +252,8 @@ class FakeObject implements DaosObject {
     return new FakeLease(this, dkey, iods);
   }
 
-  fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[]): Promise<FetchedValue[][]> {
-    return Promise.all(dkeys.map((dkey) => this.fetch(undefined, dkey, iods)));
+  fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], { tx }: { tx?: Tx | undefined } = {}): Promise<FetchedValue[][]> {
+    return Promise.all(dkeys.map((dkey) => this.fetch(tx, dkey, iods)));
   }
 
   life(): Promise<never> {

@@ -1,6 +1,6 @@
 import type { DaosObject } from '@daos/client';
 
-import { entryFetch } from '../entry.js';
+import { entryFetchMany } from '../entry.js';
 import { dfsCall } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
@@ -27,7 +27,7 @@ export async function* withInodes(
   batchSize = INODES_IN_FLIGHT,
 ): AsyncGenerator<DirectoryEntryPlus> {
   for await (const batch of inBatches(entries, batchSize)) {
-    const inodes = await dfsCall('readdir', path, () => Promise.all(batch.map(({ rawName }) => inodeOf(fs, folder, rawName))));
+    const inodes = await dfsCall('readdir', path, () => inodesOf(fs, folder, batch));
     for (const [i, entry] of batch.entries()) {
       const inode = inodes[i];
       if (inode) yield { ...entry, inode };
@@ -41,7 +41,12 @@ export async function* inBatches<T>(entries: AsyncIterable<T>, size: number): As
   yield batch;
 }
 
-async function inodeOf(fs: FileSystem, folder: DaosObject, name: Buffer): Promise<Inode | undefined> {
-  const inode = await entryFetch(folder, name);
+async function inodesOf(fs: FileSystem, folder: DaosObject, entries: readonly DirectoryEntry[]): Promise<(Inode | undefined)[]> {
+  const names = entries.map(({ rawName }) => rawName);
+  const inodes = await entryFetchMany(folder, names);
+  return Promise.all(names.map((name, i) => resolved(fs, folder, name, inodes[i])));
+}
+
+async function resolved(fs: FileSystem, folder: DaosObject, name: Buffer, inode: Inode | undefined): Promise<Inode | undefined> {
   return inode && isReference(inode) ? (await findEntry(fs, folder, name))?.inode : inode;
 }

@@ -2,7 +2,7 @@ import type { DaosObject } from '@daos/client';
 import { isDaosError } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { entryFetch, entryRemove, firstName } from '../entry.js';
+import { entryFetchMany, entryRemove, firstName } from '../entry.js';
 import type { FileSystem } from '../file_system.js';
 import { inBatches } from '../handles/listed.js';
 import { isDirectory, type Inode } from '../layout.js';
@@ -123,8 +123,11 @@ class BatchRemover {
 }
 
 async function* pagesOf(folder: DaosObject): AsyncGenerator<Page> {
-  const read = async (name: Buffer): Promise<Page[number]> => ({ name, inode: await entryFetch(folder, name) });
-  for await (const keys of inBatches(folder.dkeys(), PAGE_ENTRIES)) yield await Promise.all(keys.map((key) => read(Buffer.from(key))));
+  for await (const keys of inBatches(folder.dkeys(), PAGE_ENTRIES)) {
+    const names = keys.map((key) => Buffer.from(key));
+    const inodes = await entryFetchMany(folder, names);
+    yield names.map((name, i) => ({ name, inode: inodes[i] }));
+  }
 }
 
 /** Throws `NotEmpty` unless the batch removes all that its directories hold. The transaction conflicts with later additions. */

@@ -1,7 +1,7 @@
 import type { DaosObject, Lease, Transaction, Tx } from '@daos/client';
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
-import { entryExpect, entryFetchOid, entryLease, entryParentLease } from '../entry.js';
+import { entryExpect, entryFetchOid, entryFetchOids, entryLease, entryParentLease } from '../entry.js';
 import { DfsError, errorOfCall } from '../error.js';
 import type { Parent } from '../rules/new_entry.js';
 
@@ -80,8 +80,14 @@ export function unleased(tx: Tx, links: readonly Link[]): readonly Link[] {
 
 /** Reads the links, all at once, and returns those that do not hold. */
 export async function brokenOf(tx: Tx | undefined, links: readonly Link[]): Promise<Link[]> {
-  const oids = await Promise.all(links.map(({ folder, name }) => entryFetchOid(folder, name, tx)));
-  return links.filter(({ oid }, i) => !oids[i] || !objectIdEquals(oids[i], oid));
+  const byFolder = new Map<DaosObject, Link[]>();
+  for (const link of links) if (!byFolder.get(link.folder)?.push(link)) byFolder.set(link.folder, [link]);
+  const reads = [...byFolder].map(async ([folder, siblings]) => {
+    const names = siblings.map(({ name }) => name);
+    const oids = await entryFetchOids(folder, names, tx);
+    return siblings.filter(({ oid }, i) => !oids[i] || !objectIdEquals(oids[i], oid));
+  });
+  return (await Promise.all(reads)).flat();
 }
 
 /** Throws `BrokenLinks` unless all hold. */

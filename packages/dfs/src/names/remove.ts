@@ -1,8 +1,7 @@
 import type { DaosObject } from '@daos/client';
 import { isDaosError, objectIdToString } from '@daos/common';
-import { forEachLimit } from '@daos/gurt';
 
-import { entryExpect, entryFetch, entryRemove, firstName } from '../entry.js';
+import { entryExpect, entryFetch, entryFetchMany, entryRemove, firstName } from '../entry.js';
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
@@ -13,7 +12,6 @@ import { takeShelter, type Shelter } from './shelter.js';
 
 /** So many entries one commit removes with their folder; of a folder with more, parts go before, in commits of their own. */
 export const REMOVED_AT_ONCE_MAX = 4096;
-const READS_IN_FLIGHT = 64;
 /** So often it is tried to remove a folder at once that others change all the time. Then parts go before, unless it has few entries. */
 const TRIES_AT_ONCE_MAX = 10;
 const FEW_ENTRIES = 64;
@@ -103,23 +101,25 @@ class TreeReader {
         names.push(Buffer.from(key));
         if (found.length + names.length > REMOVED_AT_ONCE_MAX) throw new TooMuchAtOnce(top);
       }
-      await forEachLimit(names, READS_IN_FLIGHT, async (name) => {
-        const inode = await this.entry(change, object, name, isHasty);
-        if (inode) found.push(inode);
-      });
+      found.push(...(await this.entries(change, object, names, isHasty)));
     }
     return found;
   }
 
-  private async entry(change: Change, folder: DaosObject, name: Buffer, isHasty: boolean): Promise<Inode | undefined> {
-    const key = `${objectIdToString(folder.oid)}/${name.toString('latin1')}`;
-    const known = isHasty ? this.known.get(key) : undefined;
-    if (known) {
-      entryExpect(change.tx, folder, name, known.oid);
-      return known;
+  private async entries({ tx }: Change, folder: DaosObject, names: readonly Buffer[], isHasty: boolean): Promise<Inode[]> {
+    const prefix = objectIdToString(folder.oid);
+    const keyOf = (name: Buffer): string => `${prefix}/${name.toString('latin1')}`;
+    const unread: Buffer[] = [];
+    for (const name of names) {
+      const known = isHasty ? this.known.get(keyOf(name)) : undefined;
+      if (known) entryExpect(tx, folder, name, known.oid);
+      else unread.push(name);
     }
-    const inode = await entryFetch(folder, name, change.tx);
-    if (inode) this.known.set(key, inode);
-    return inode;
+    const inodes = await entryFetchMany(folder, unread, tx);
+    for (const [i, name] of unread.entries()) {
+      if (inodes[i]) this.known.set(keyOf(name), inodes[i]);
+      else this.known.delete(keyOf(name));
+    }
+    return names.flatMap((name) => this.known.get(keyOf(name)) ?? []);
   }
 }

@@ -6,7 +6,8 @@ import { forEachBounded } from './bounded.js';
 import { MemberLost, MemberRoute } from './ec/members.js';
 import { dcObjFetch } from './fetch.js';
 import type { DcObject } from './object.js';
-import { callRetrying, type ObjOptions } from './retry.js';
+import { callReading } from './read.js';
+import type { ObjOptions } from './retry.js';
 import { FetchReader, type ObjFetched } from './shard_fetch.js';
 import { checkFetch } from './validate.js';
 import { wireIods } from './wire_iod.js';
@@ -22,8 +23,8 @@ interface Batch {
 }
 
 /**
- * Fetches the same values of many dkeys, with one RPC per shard, 1,024 dkeys and 1 MiB. Each dkey is read at a moment of its own. In a
- * transaction, and for erasure-coded objects other than key-value ones, each dkey takes a fetch. Throws what `dcObjFetch` throws.
+ * Fetches the same values of many dkeys, with one RPC per shard, 1,024 dkeys and 1 MiB. Outside a transaction, each dkey is read at a
+ * moment of its own. For erasure-coded objects other than key-value ones, each dkey takes a fetch. Throws as `dcObjFetch`.
  */
 export async function dcObjFetchMany(
   obj: DcObject,
@@ -69,9 +70,17 @@ class ManyFetch {
     // Every write of a key-value object reaches the shard of its first cell.
     const isOnOneShard = !obj.erasure || (objectTypeIsKv(obj.type) && iods.every(({ type }) => type === IodType.SINGLE));
     if (isOnOneShard && !this.options.tx) await this.fetchBatches(dkeys.keys(), BATCH_ITEMS_MAX);
+    else if (!obj.erasure && this.conditions === 0 && dkeys.length > 1) await this.fetchInTx();
     else for (const index of dkeys.keys()) leftOver.push(index);
     await forEachBounded(leftOver.length, (i) => this.fetchOne(leftOver[i] as number));
     return this.results;
+  }
+
+  /** A target would choose an epoch for each dkey of a batch, so the transaction's first read is of one dkey. */
+  private async fetchInTx(): Promise<void> {
+    const indices = [...this.dkeys.keys()];
+    if (!this.options.tx?.hasReadEpoch) await this.fetchOne(indices.pop() as number);
+    await this.fetchBatches(indices, BATCH_ITEMS_MAX);
   }
 
   /** What does not fit a reply is fetched in another round, in batches as large as the largest that did. */
@@ -132,7 +141,7 @@ class ManyFetch {
     const dkeys = indices.map((index) => this.dkeys[index] as Uint8Array);
     const checksummer = checksummerOf(obj.cont);
     const wire = wireIods(iods, checksummer);
-    const { output, data } = await callRetrying({
+    const call = {
       obj,
       group,
       write: false,
@@ -142,7 +151,8 @@ class ManyFetch {
       apiFlags: this.conditions,
       make: (head: ObjHead) => ({ head, dkeys, iods: wire }),
       options,
-    });
+    };
+    const { output, data } = await callReading(call, () => dkeys.map((dkey) => ({ obj, group, dkey, iods })));
     const sizes = indices.flatMap((_, i) => output.iods[i * iods.length]?.size ?? []);
     const fetched = { ...output, iods: output.iods.filter(({ size }) => size >= 0) };
     const asked = sizes.flatMap((size) => (size >= 0 ? iods : []));

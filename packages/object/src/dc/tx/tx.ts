@@ -95,6 +95,10 @@ export class DcTx {
     return epoch;
   }
 
+  get hasReadEpoch(): boolean {
+    return this.readEpoch !== 0n;
+  }
+
   get isZeroCopy(): boolean {
     return this.options.zeroCopy === true;
   }
