@@ -47,6 +47,12 @@ export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Bu
   return { ...shared, named: entry.inode };
 }
 
+/** Entries with the attributes of files, as they are stored under these names: hard links are not resolved. */
+export async function fetchOwnEntries(directory: DaosObject, names: readonly Buffer[], tx: Tx): Promise<(Entry | undefined)[]> {
+  const values = await directory.fetchMany(names, FILE_IODS, { tx });
+  return names.map((name, i) => decodeEntry(directory, name, values[i] ?? []));
+}
+
 /** A few RPCs per redundancy group. Each entry is read at a moment of its own. */
 export async function fetchListed(fs: FileSystem, directory: DaosObject, names: readonly Buffer[]): Promise<(Entry | undefined)[]> {
   const fetch = async (wanted: readonly Buffer[], iods: readonly FetchIod[]): Promise<void> => {

@@ -195,6 +195,23 @@ export class Keyspace {
     return this.remover.remove({ path: parseKey(key), user, condition });
   }
 
+  /**
+   * Removes regular files, each as its user and many per commit, and returns the keys that are gone. Pass the other keys to `remove`, which
+   * handles every case and reports why a key stays.
+   */
+  async removeFiles(users: ReadonlyMap<string, User>): Promise<Set<string>> {
+    const removals = [...users].flatMap(([key, user]) => {
+      try {
+        const path = parseKey(key);
+        return path.isDirectory ? [] : [{ path, user }];
+      } catch (error) {
+        if (error instanceof DfsError) return [];
+        throw error;
+      }
+    });
+    return this.remover.removeFiles(removals);
+  }
+
   async list(user: User, request: ListRequest): Promise<ListResult> {
     return new ListingPage(this.fs, this.index, user, request).read(this.paths);
   }

@@ -1,3 +1,5 @@
+import { forEachLimit } from '@daos/gurt';
+
 import { entryChange, entryRemove, entryXattrNames, firstName } from '../entry.js';
 import { DfsError, unless } from '../error.js';
 import type { FileSystem } from '../file_system.js';
@@ -6,11 +8,14 @@ import type { Change } from '../names/change.js';
 import { dropNamed } from '../names/hard_link.js';
 import { requireRemovable, type User } from '../rules/access.js';
 import { closedMark, decodeImplicitMark, implicitMark } from './annotation.js';
+import { REMOVAL_KEYS_MAX, removeBatch, type KeyRemoval } from './batch_removal.js';
 import { Xattr, kindOf, type Entry } from './entries.js';
 import type { ByteString } from './key.js';
 import type { Directory, Paths, Walk } from './paths.js';
 import { currentInfo, newDirectory, type Publication } from './publish.js';
 import { emptyDirectoriesBelow } from './trees.js';
+
+const PRUNES_IN_FLIGHT = 16;
 
 /** Removes keys, and the implicit directories that they leave empty. */
 export class Remover {
@@ -44,6 +49,19 @@ export class Remover {
       return directory;
     });
     await this.prune(parent, path.parents, user);
+  }
+
+  /** Returns the keys that are gone; see `removeBatch`. */
+  async removeFiles(all: readonly KeyRemoval[]): Promise<Set<string>> {
+    const gone = new Set<string>();
+    for (let at = 0; at < all.length; at += REMOVAL_KEYS_MAX) {
+      const removed = await removeBatch(this.paths, all.slice(at, at + REMOVAL_KEYS_MAX));
+      await forEachLimit(removed, PRUNES_IN_FLIGHT, async ({ directory, removals }) => {
+        for (const { path } of removals) gone.add(path.key);
+        if (removals[0]) await this.prune(directory, removals[0].path.parents, removals[0].user);
+      });
+    }
+    return gone;
   }
 
   /** Refuses all changes for a time, in the transaction that finds no entry but unannotated directories. ENOTEMPTY otherwise. */

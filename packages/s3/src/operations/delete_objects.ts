@@ -12,6 +12,12 @@ import { deleteCondition } from './conditions.js';
 const KEYS_MAX = 1000;
 const DELETES_IN_FLIGHT = 16;
 
+interface Deletion {
+  readonly Key: string;
+  readonly VersionId: string | undefined;
+  readonly condition: readonly (string | undefined)[];
+}
+
 export async function deleteObject(call: BucketCall): Promise<void> {
   const { exchange } = call;
   const [etag, size, modified] = ['if-match', 'x-amz-if-match-size', 'x-amz-if-match-last-modified-time'].map((name) =>
@@ -32,7 +38,7 @@ export async function deleteObjects(call: OpenCall): Promise<void> {
   });
   if (objects.length === 0 || objects.length > KEYS_MAX) throw malformedXml(`it must name 1 to ${KEYS_MAX} objects`);
   const errors = new Map<number, XmlFields>();
-  const deleting = forEachLimit(objects.entries(), DELETES_IN_FLIGHT, async ([i, { Key, VersionId, condition }]) => {
+  const deleteOne = async ([i, { Key, VersionId, condition }]: [number, Deletion]): Promise<void> => {
     try {
       checkVersion(VersionId);
       const actions = condition[0] === undefined ? (['DeleteObject'] as const) : (['DeleteObject', 'GetObject'] as const);
@@ -43,10 +49,22 @@ export async function deleteObjects(call: OpenCall): Promise<void> {
       const { code, message } = toS3Error(error);
       errors.set(i, { Key, VersionId, Code: code, Message: message });
     }
-  });
-  await exchange.keepAlive(deleting);
+  };
+  await exchange.keepAlive(deleteTogether(call, objects).then((rest) => forEachLimit(rest, DELETES_IN_FLIGHT, deleteOne)));
   const deleted = objects.flatMap(({ Key, VersionId }, i) => (isQuiet || errors.has(i) ? [] : [{ Key, VersionId }]));
   exchange.sendXml('DeleteResult', { Deleted: deleted, Error: objects.map((_, i) => errors.get(i)) });
+}
+
+/** Deletes objects without conditions in shared commits, as the first actor who may. Returns the others with their positions. */
+async function deleteTogether({ access, bucket }: OpenCall, objects: readonly Deletion[]): Promise<[number, Deletion][]> {
+  const isPlain = ({ VersionId = 'null', condition }: Deletion): boolean =>
+    VersionId === 'null' && condition.every((part) => part === undefined);
+  const actors = objects.filter(isPlain).flatMap(({ Key }) => {
+    const [actor] = access.actors(['DeleteObject'], Key);
+    return actor ? [[Key, actor] as const] : [];
+  });
+  const gone = await bucket.keyspace.removeFiles(new Map(actors));
+  return [...objects.entries()].filter(([, object]) => !isPlain(object) || !gone.has(object.Key));
 }
 
 /** A key that is not a valid path does not exist, which is no error. */
