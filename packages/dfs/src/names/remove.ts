@@ -58,6 +58,7 @@ export async function requireEmpty({ fs, tx }: Change, spot: Spot, inode: Inode)
 async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen }: RemoveOptions): Promise<Inode> {
   const isRecursive = force === true;
   let removed: readonly Inode[] = [];
+  let tree: Inode | undefined;
   const trees = new TreeReader();
   const inode = await changeNameAt(fs, spot, async (change) => {
     const guess = change.mayGuess && !isFolder && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
@@ -68,13 +69,13 @@ async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastS
     if (isFolder !== undefined && isFolder !== isDirectory(found)) throw new DfsError(isFolder ? 'ENOTDIR' : 'EISDIR', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
     await entryRemove(change.tx, spot.folder, spot.name);
-    try {
-      removed = isDirectory(found) && isRecursive ? await trees.read(change, found) : [found];
-      await dropNamed(change, removed);
-    } catch (error) {
-      throw isRecursive && isDaosError(error, 'OVERFLOW') ? new TooMuchAtOnce(found) : error;
-    }
+    tree = isDirectory(found) && isRecursive ? found : undefined;
+    removed = tree ? await trees.read(change, tree) : [found];
+    await dropNamed(change, removed);
     return found;
+  }).catch((error: unknown) => {
+    // The commit itself may exceed the limits, when it adds the bounds of the files.
+    throw tree && isDaosError(error, 'OVERFLOW') ? new TooMuchAtOnce(tree) : error;
   });
   for (const _ of removed) fs.metrics?.count('UNLINK');
   return inode;
