@@ -3,6 +3,7 @@ import type { DcCont } from '@daos/container/dc';
 import {
   DcLease,
   dcObjFetch,
+  dcObjFetchLinked,
   dcObjFetchMany,
   dcObjInsert,
   dcObjKeyToAnchor,
@@ -19,9 +20,12 @@ import {
   dcObjRepair,
   dcObjVerify,
   dcTxPunchGroup,
+  type ArrayLink,
   type DcObject,
+  type LinkedValues,
 } from '@daos/object/dc';
 
+import { ARRAY_AKEY } from './array/array_cells.js';
 import { fetchIod, intoOf, updateIod, valueOf } from './iods.js';
 import { keyBytes } from './keys.js';
 import { ClientLease, leaseOf } from './lease.js';
@@ -78,6 +82,11 @@ export class ClientObject implements DaosObject {
     options?: OpOptions & { tx?: Tx | undefined },
   ): Promise<FetchedValue[][]> {
     return dcObjFetchMany(this.dc, dkeys.map(keyBytes), iods.map(fetchIod), readOptions(options?.tx ?? this.at, options));
+  }
+
+  async fetchLinked(tx: Tx | undefined, dkeys: readonly Key[], iods: readonly FetchIod[], link: ArrayLink): Promise<LinkedValues[]> {
+    const options = readOptions(tx ?? this.at, undefined);
+    return dcObjFetchLinked(this.dc, dkeys.map(keyBytes), iods.map(fetchIod), { arrayAkey: ARRAY_AKEY, ...link }, options);
   }
 
   lease(dkey: Key, iods: readonly UpdateIod[]): Lease {

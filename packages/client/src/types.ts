@@ -1,6 +1,6 @@
 import type { TlsFiles } from '@daos/cart';
 import type { Epoch, ObjectId, Recx, Uuid } from '@daos/common';
-import type { ObjectState } from '@daos/object/dc';
+import type { ArrayLink, LinkedValues, ObjectState } from '@daos/object/dc';
 
 import type {
   Container,
@@ -163,6 +163,8 @@ export interface DaosObject extends AsyncDisposable {
   ): Promise<FetchedValue[]>;
   /** As `fetch` for each of the dkeys, in one RPC per redundancy group. For small values; `into` is not used. */
   fetchMany(dkeys: readonly Key[], iods: readonly FetchIod[], options?: OpOptions & { tx?: Tx | undefined }): Promise<FetchedValue[][]>;
+  /** As `fetchMany`, with the size and content of the small byte arrays whose IDs the values hold. Not a stable interface. */
+  fetchLinked?(tx: Tx | undefined, dkeys: readonly Key[], iods: readonly FetchIod[], link: ArrayLink): Promise<LinkedValues[]>;
   /** A lease on values as `Transaction.expect` takes them, of 1 KiB at most. Nothing is asked now. */
   lease(dkey: Key, iods: readonly UpdateIod[]): Lease;
   /**

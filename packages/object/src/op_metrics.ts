@@ -26,6 +26,9 @@ export type ObjOp = IoOp | KeyOp;
 export const OP_OF_RPC: Readonly<Record<string, ObjOp>> = {
   OBJ_UPDATE: 'update',
   OBJ_FETCH: 'fetch',
+  OBJ_FETCH_LINKED: 'fetch',
+  OBJ_DUMP: 'fetch',
+  OBJ_MAX_EPOCHS: 'key_query',
   OBJ_PUNCH: 'obj_punch',
   OBJ_PUNCH_DKEYS: 'dkey_punch',
   OBJ_PUNCH_AKEYS: 'akey_punch',

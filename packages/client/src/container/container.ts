@@ -13,7 +13,20 @@ import {
 } from '@daos/common';
 import { dcContAllocFileOids, dcContAllocOids, dcContClose, dcContLocal2Global, dcContUsage, type DcCont } from '@daos/container/dc';
 import { getLogger } from '@daos/gurt';
-import { DcTx, NearIds, dcObjListAll, dcTxRun, dcSessionOpen, type LeaseSession, withBoundMark } from '@daos/object/dc';
+import {
+  DcTx,
+  NearIds,
+  dcObjDump,
+  dcObjListAll,
+  dcObjMaxEpochs,
+  dcObjOpen,
+  dcTxRun,
+  dcSessionOpen,
+  type DcObject,
+  type DumpedValue,
+  type LeaseSession,
+  withBoundMark,
+} from '@daos/object/dc';
 import { dcPoolAvailable, dcPoolIndexAvailable } from '@daos/pool/dc';
 
 import { ARRAY_AKEY } from '../array/array_cells.js';
@@ -189,6 +202,23 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   arrayFromGlobal(handle: Uint8Array, options: { mode?: 'ro' | 'rw' } = {}): ArrayObject {
     this.check();
     return ClientArray.fromGlobal(this.dc, handle, options.mode);
+  }
+
+  async dump(
+    snapshot: Tx,
+    items: readonly { oid: ObjectId; dkey?: Uint8Array }[],
+    options?: OpOptions,
+  ): Promise<(DumpedValue[] | undefined)[]> {
+    this.check();
+    const objects = new Map(items.map(({ oid }) => [oid, dcObjOpen(this.dc, oid, { writable: false })]));
+    const opened = items.map(({ oid, dkey }) => ({ obj: objects.get(oid) as DcObject, dkey }));
+    return dcObjDump(opened, { ...options, epoch: snapshot.epoch });
+  }
+
+  async maxEpochs(tx: Tx | undefined, oids: readonly ObjectId[], options?: OpOptions): Promise<(Epoch | undefined)[]> {
+    this.check();
+    const objects = oids.map((oid) => dcObjOpen(this.dc, oid, { writable: false }));
+    return dcObjMaxEpochs(objects, readOptions(tx, options));
   }
 
   nearIds(): NearIds {

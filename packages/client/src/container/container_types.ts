@@ -1,5 +1,5 @@
 import type { Epoch, ObjectId, Uuid } from '@daos/common';
-import type { LeaseSession, NearIds } from '@daos/object/dc';
+import type { DumpedValue, LeaseSession, NearIds } from '@daos/object/dc';
 
 import type {
   ArrayObject,
@@ -225,6 +225,13 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   leaseSession(): LeaseSession;
   /** A new chooser of IDs for arrays whose first chunk is stored with a key of another object. No RPC. Not a stable interface. */
   nearIds?(): NearIds;
+  /** As `queryMaxEpoch` of each object, with one RPC per target. Undefined where that call is needed instead. Not a stable interface. */
+  maxEpochs?(tx: Tx | undefined, oids: readonly ObjectId[], options?: OpOptions): Promise<(Epoch | undefined)[]>;
+  /**
+   * All values of small objects, or of single dkeys, in a snapshot, with one RPC per target. Undefined for an item that has to be listed and
+   * fetched instead. Not a stable interface.
+   */
+  dump?(snapshot: Tx, items: readonly { oid: ObjectId; dkey?: Uint8Array }[], options?: OpOptions): Promise<(DumpedValue[] | undefined)[]>;
   /** Begins a transaction: give it to the operations that belong to it. No RPC. */
   txOpen(options?: OpOptions & TxOptions): Promise<Transaction>;
   /**

@@ -215,7 +215,8 @@ export class DcObject implements ShardTarget {
     this.closed = true;
   }
 
-  private hashOf(group: number, dkey: Uint8Array | undefined): bigint {
+  /** What chooses the leader among the replicas. */
+  hashOf(group: number, dkey: Uint8Array | undefined): bigint {
     return BigInt(group) + (dkey ? dkeyHash(this.type, dkey) : 0n);
   }
 

@@ -156,7 +156,7 @@ export class FetchReader {
   constructor(
     private readonly obj: DcObject,
     private readonly checksummer: Checksummer | undefined,
-    private readonly output: ObjFetchOut,
+    private readonly output: Pick<ObjFetchOut, 'iods'>,
     private readonly data: Uint8Array,
   ) {}
 

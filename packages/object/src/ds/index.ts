@@ -35,6 +35,7 @@ import {
   OBJ_UPDATE,
   type ObjCpdIn,
 } from '../rpc.js';
+import { OBJ_DUMP, OBJ_FETCH_LINKED, OBJ_MAX_EPOCHS } from '../rpc/small.js';
 import { startEncoding } from './ec/encode/start_encoding.js';
 import { servePicture } from './ec/picture.js';
 import { provideMaps } from './ec/pool_rules.js';
@@ -48,8 +49,11 @@ import { type OpMeter } from './metrics.js';
 import { servePunch } from './punch.js';
 import { serveBoundQuery, serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
 import { startRepairs } from './repair/start_repairs.js';
-import { FETCH_CLASS, UPDATE_CLASS } from './request_class.js';
+import { FETCH_CLASS, ITEMS_CLASS, UPDATE_CLASS } from './request_class.js';
 import { serveAcquire, serveClientEnded, serveGrant, serveSession } from './session/serve_session.js';
+import { serveDump } from './small/dump.js';
+import { serveMaxEpochs } from './small/epochs.js';
+import { serveLinked } from './small/linked.js';
 import { OBJ_TARGET, ObjTarget, type HandleLookup } from './target.js';
 import { serveDeposit, serveTransaction } from './tx/transaction.js';
 import { serveUpdate } from './update.js';
@@ -66,6 +70,9 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   const { metrics } = target;
   const keys = (op: KeyOp): { meter: OpMeter } => ({ meter: metrics.keys(op) });
   target.serve(OBJ_FETCH, serveFetch, { meter: metrics.io('fetch'), requestClass: FETCH_CLASS });
+  target.serve(OBJ_FETCH_LINKED, serveLinked, { meter: metrics.io('fetch'), requestClass: ITEMS_CLASS });
+  target.serve(OBJ_MAX_EPOCHS, serveMaxEpochs, keys('key_query'));
+  target.serve(OBJ_DUMP, serveDump, { meter: metrics.io('fetch'), requestClass: ITEMS_CLASS });
   serveWrites(target, { single: OBJ_UPDATE, replicas: OBJ_REPLICATED_UPDATE }, serveUpdate, {
     meter: metrics.io('update'),
     requestClass: UPDATE_CLASS,

@@ -1,6 +1,7 @@
 import { ReqFlag, ReqType, type RequestClass } from '@daos/engine';
 
 import { ObjFlag, type ObjAnswer, type ObjFetchOut, type ObjUpdateIn, type HeadIn } from '../rpc.js';
+import type { ObjItemsOut } from '../rpc/small.js';
 
 /** A client waits at least so long for one attempt. */
 const TIMEOUT_MS = 20_000;
@@ -19,6 +20,12 @@ export const FETCH_CLASS: RequestClass<ObjUpdateIn, ObjFetchOut> = {
   ...common,
   type: ReqType.FETCH,
   overloaded: (enqueueId) => ({ ...comeAgain(enqueueId), checksumType: 0, checksumChunk: 0, iods: [] }),
+};
+
+export const ITEMS_CLASS: RequestClass<HeadIn, ObjItemsOut<never>> = {
+  ...common,
+  type: ReqType.FETCH,
+  overloaded: (enqueueId) => ({ ...comeAgain(enqueueId), lengths: [], items: [] }),
 };
 
 /** An answer without content: the client shall send the request again with this id. */

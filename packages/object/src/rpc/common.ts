@@ -103,6 +103,17 @@ export const iod = f.struct({
   checksums: f.nullable(f.bytes),
 });
 
+export const fetchedIod = f.struct({
+  /** Length of the single value or record size; 0: nothing is there. */
+  size: f.int,
+  /**
+   * What of the request is present, as triples (extent of the request, records from its start, count); nil when all
+   * of it is. Of a part of a single value: the bytes of all of it.
+   */
+  present: f.nullable(f.array(f.int)),
+  checksums: f.nullable(f.bytes),
+});
+
 /** Kind and chunk of the checksums in a request or reply; type 0: there are none. */
 export const checksumKind = { checksumType: f.u32, checksumChunk: f.u32 };
 

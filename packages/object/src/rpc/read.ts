@@ -1,22 +1,11 @@
 // Requests that read values, keys and extents.
 import { defineRpc, f, type MessageOf } from '@daos/cart';
 
-import { MODULE, VERSION, answer, checksumKind, head, iod, update } from './common.js';
+import { MODULE, VERSION, answer, checksumKind, fetchedIod, head, iod, update } from './common.js';
 
 /** Most keys or extents of one page, and the bytes that a page of keys stays below unless one key alone is larger. */
 export const PAGE_ITEMS_MAX = 4096;
 export const PAGE_BYTES_MAX = 1024 * 1024;
-
-const fetchedIod = f.struct({
-  /** Length of the single value or record size; 0: nothing is there. */
-  size: f.int,
-  /**
-   * What of the request is present, as triples (extent of the request, records from its start, count); nil when all
-   * of it is. Of a part of a single value: the bytes of all of it.
-   */
-  present: f.nullable(f.array(f.int)),
-  checksums: f.nullable(f.bytes),
-});
 
 const fetched = { ...answer, ...checksumKind, iods: f.array(fetchedIod) };
 

@@ -5,6 +5,7 @@ import { TxOpKind } from '../../rpc.js';
 import { forEachBounded } from '../bounded.js';
 import type { DcObject } from '../object.js';
 import type { ObjOptions } from '../retry.js';
+import { likelySmall } from '../small/epochs.js';
 import type { TxOperation } from '../tx/operation.js';
 import type { TxRecord } from '../tx/record.js';
 import { boundUpdate, fetchBound, firstBoundExpectation, modifiedChunk } from './record.js';
@@ -48,11 +49,15 @@ export class TxBounds {
     const { record } = this;
     const uses = [...this.uses.values()];
     this.uses.clear();
+    const isAssumed = (punch: TxOperation): boolean => mayGuess && punch.isLikelySmall === true;
+    const unknown = uses.flatMap(({ obj, punch }) => (punch && punch.groups.length < obj.groupCount && !isAssumed(punch) ? [obj] : []));
+    // Outside the transaction, many arrays share a request.
+    const small = unknown.length > 1 && options.tx ? await likelySmall(unknown, options.tx.limited(options)) : undefined;
     const widened = new Map<TxOperation, readonly number[]>();
     await forEachBounded(uses.length, async (i) => {
       const { obj, chunk, punchedChunk, punch } = uses[i] as Use;
       if (punch && punch.groups.length < obj.groupCount) {
-        const isGuessed = mayGuess && punch.isLikelySmall === true;
+        const isGuessed = isAssumed(punch) || small?.has(obj) === true;
         if (isGuessed) record.add(firstBoundExpectation(obj));
         widened.set(punch, obj.groupsWithin(higher(punchedChunk, isGuessed ? FIRST_BOUND : await boundToPunch(obj, options))));
       }

@@ -95,6 +95,10 @@ export class DcTx {
     return epoch;
   }
 
+  get isReadOnly(): boolean {
+    return this.options.readOnly === true;
+  }
+
   get hasReadEpoch(): boolean {
     return this.readEpoch !== 0n;
   }

@@ -1,0 +1,152 @@
+import { DaosError, IodType, ObjectType, objectClassByName, objectIdEncode, type Iod, type ObjectClass } from '@daos/common';
+
+import { FIRST_DKEY, encodeChunk, withBoundMark } from '../src/bound.js';
+import { DcTx, NearIds, dcObjDump, dcObjFetchLinked, dcObjFetchMany, dcObjOpen, dcObjPunch } from '../src/dc/index.js';
+import { dcObjFetch, dcObjUpdate, dcTxRun, type DcObject, type ObjOptions } from '../src/dc/index.js';
+import { EcSystem } from './ec/ec_system.js';
+
+const AKEY = Buffer.from('0');
+const ENTRY: Iod = { akey: AKEY, type: IodType.SINGLE, size: 18, recxs: [] };
+const LINK = { idOffset: 2, arrayAkey: AKEY, contentBytesMax: 100 };
+const NAME = Buffer.from('name');
+const LINKED = 'OBJ_FETCH_LINKED';
+
+let system: EcSystem;
+let calls: string[] = [];
+let hi = 0n;
+beforeAll(async () => void (system = await EcSystem.start(6)));
+beforeEach(() => {
+  system.silent.clear();
+  system.targets.onCall = (name) => void (name.startsWith('OBJ') && calls.push(name));
+});
+afterAll(() => system.stop());
+
+const extent = (idx: bigint, length: number): Iod[] => [{ akey: AKEY, type: IodType.ARRAY, size: 1, recxs: [{ idx, nr: BigInt(length) }] }];
+const write = (array: DcObject, text: string, idx = 0n, chunk = 1n) =>
+  dcObjUpdate(array, encodeChunk(chunk), extent(idx, text.length), [Buffer.from(text)]);
+
+/** A pool handle of its own forgets silent ranks and older engines. */
+function newHolder(className: string): DcObject {
+  const { cont, oid } = system.open(className, 64);
+  return dcObjOpen({ ...cont, pool: Object.create(cont.pool) }, oid, { writable: true });
+}
+
+/** A new array, and a value that names it. */
+async function link(holder: DcObject, className: string, where: 'near' | 'apart' | 'unbounded', dkey = NAME): Promise<DcObject> {
+  const { cont } = holder;
+  const { redundancy, groupCount } = objectClassByName(className) as ObjectClass;
+  const draw = () => ({ hi: ++hi, lo: where === 'unbounded' ? 1n : withBoundMark(cont.uuid, 1n) });
+  const first = objectIdEncode(draw(), ObjectType.ARRAY_BYTE, redundancy, groupCount);
+  const oid = where === 'apart' ? first : new NearIds(cont, FIRST_DKEY).choose(first, { oid: holder.oid, dkey }, draw);
+  const array = dcObjOpen(cont, oid, { writable: true });
+  const isNear = array.placesOf(array.groupOf(FIRST_DKEY)).some(({ rank }) => rank === holder.leaderOf(dkey).rank);
+  if (where === 'apart' && isNear) return link(holder, className, where, dkey);
+  await dcObjUpdate(holder, dkey, [ENTRY], [Buffer.concat([Buffer.from('id'), encodeChunk(oid.lo), encodeChunk(oid.hi)])]);
+  return array;
+}
+
+async function read(holder: DcObject, options: ObjOptions = { tx: new DcTx(holder.cont, { readOnly: true }) }) {
+  await system.settled();
+  calls = [];
+  const [found] = await dcObjFetchLinked(holder, [NAME], [ENTRY], LINK, options);
+  expect(found?.values[0]?.size).toBe(18);
+  return found?.array && [found.array.size, found.array.content?.toString()];
+}
+
+describe.each([
+  ['S1', 'S6'],
+  ['RP_2G1', 'RP_2G2'],
+])('a value in %s that names an array of %s', (holderClass, arrayClass) => {
+  it.each([
+    ['near', 1],
+    ['apart', 2],
+  ] as const)('is read with the array %s in %d requests', async (where, count) => {
+    const holder = newHolder(holderClass);
+    const array = await link(holder, arrayClass, where);
+    expect([await read(holder), calls.length]).toEqual([[0n, ''], count]);
+    await write(array, 'some content');
+    expect([await read(holder), calls]).toEqual([[12n, 'some content'], Array(count).fill(LINKED)]);
+  });
+
+  it('comes without content that has holes, and without a size that other groups may exceed', async () => {
+    const holder = newHolder(holderClass);
+    const array = await link(holder, arrayClass, 'near');
+    await write(array, 'end', 5n);
+    expect(await read(holder)).toEqual([8n, undefined]);
+    await write(
+      array,
+      'far',
+      0n,
+      [2n, 3n, 4n, 5n].find((chunk) => array.groupOf(encodeChunk(chunk)) !== array.groupOf(FIRST_DKEY)),
+    );
+    expect([await read(holder), calls]).toEqual([undefined, [LINKED]]);
+    await write(await link(holder, arrayClass, 'unbounded'), 'old');
+    expect(await read(holder)).toBeUndefined();
+  });
+
+  it('is read with the array as of one epoch', async () => {
+    const holder = newHolder(holderClass);
+    const array = await link(holder, arrayClass, 'near');
+    await write(array, 'one');
+    const tx = new DcTx(holder.cont, { readOnly: true });
+    await read(holder, { tx });
+    await write(array, 'another');
+    expect(await read(holder, { epoch: tx.epoch })).toEqual([3n, 'one']);
+  });
+
+  it('is fetched alone from older engines, which are asked once', async () => {
+    const holder = newHolder(holderClass);
+    await link(holder, arrayClass, 'near');
+    system.targets.onCall = (name) => {
+      calls.push(name);
+      if (name === LINKED) throw new DaosError('UNREG');
+    };
+    expect([await read(holder), calls]).toEqual([undefined, [LINKED, 'OBJ_FETCH']]);
+    expect([await read(holder), calls]).toEqual([undefined, ['OBJ_FETCH']]);
+  });
+
+  it('shares requests with others, to be read, dumped and punched', async () => {
+    const holder = newHolder(holderClass);
+    const names = Array.from({ length: 30 }, (_, i) => Buffer.from(`name ${i}`));
+    const arrays = await Promise.all(names.map((name, i) => link(holder, arrayClass, i % 2 ? 'near' : 'apart', name)));
+    await Promise.all(arrays.map((array, i) => write(array, `text ${i}`)));
+    const large = arrays[0] as DcObject;
+    for (const chunk of [2n, 3n, 4n]) await write(large, 'x', 0n, chunk);
+    const texts = names.map((_, i) => (i === 0 ? undefined : `text ${i}`));
+    await system.settled();
+    calls = [];
+    expect((await dcObjFetchLinked(holder, names, [ENTRY], LINK)).map(({ array }) => array?.content?.toString())).toEqual(texts);
+    expect(calls.splice(0).length).toBeLessThanOrEqual(8);
+    const items = arrays.map((obj) => ({ obj }));
+    const dumps = await dcObjDump(items, { epoch: system.epoch });
+    expect(dumps.map((dump) => dump?.map(({ data }) => Buffer.from(data)).join())).toEqual(texts);
+    expect(calls.splice(0).length).toBeLessThanOrEqual(6);
+    await dcTxRun(holder.cont, (tx) => Promise.all(arrays.map((array) => dcObjPunch(array, { tx }))));
+    expect(calls.filter((name) => name !== 'OBJ_TGT_CPD').length).toBeLessThanOrEqual(8);
+    for (const chunk of [1n, 2n, 3n, 4n]) expect((await dcObjFetch(large, encodeChunk(chunk), extent(0n, 1)))[0]?.size).toBe(0);
+  });
+});
+
+it('takes no answer about shards from a replica that stands in for their target', async () => {
+  const holder = newHolder('RP_2G1');
+  await write(await link(holder, 'RP_2G2', 'near'), 'text');
+  system.silent.add(holder.leaderOf(NAME).rank);
+  expect([undefined, [4n, 'text']]).toContainEqual(await read(holder));
+});
+
+it('leaves an erasure-coded array to the caller', async () => {
+  const holder = newHolder('RP_2G1');
+  await write(await link(holder, 'EC_2P1G2', 'near'), 'text');
+  expect([await read(holder), calls]).toEqual([undefined, [LINKED]]);
+});
+
+it('restarts a transaction when one of many dkeys that it has read in one request changes', async () => {
+  const holder = newHolder('S1');
+  const tx = new DcTx(holder.cont);
+  calls = [];
+  await dcObjFetchMany(holder, [Buffer.from('a'), NAME, Buffer.from('b'), Buffer.from('c')], [ENTRY], { tx });
+  expect(calls).toEqual(['OBJ_FETCH', 'OBJ_FETCH_MANY']);
+  await link(holder, 'S1', 'near');
+  await dcObjUpdate(holder, Buffer.from('d'), [ENTRY], [Buffer.alloc(18)], { tx });
+  await expect(tx.commit()).rejects.toMatchObject({ der: 'TX_RESTART' });
+});
