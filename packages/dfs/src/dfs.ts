@@ -3,6 +3,7 @@ import { objectClassName, type ObjectId } from '@daos/common';
 
 import type { DfsDirectory } from './handles/directory.js';
 import type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
+import { FileLink } from './entry.js';
 import { DfsError } from './error.js';
 import type { DfsFile, FileAccess } from './handles/file.js';
 import { permissions, type FileSystem } from './file_system.js';
@@ -284,8 +285,9 @@ export class Dfs {
     }
   }
 
-  private statOf(path: PathLike, end: WalkOptions): Promise<DfsStat> {
-    return this.entries.read(path, 'stat', end, (handle, tx, { inode }) => handle.statFrom(inode, tx));
+  private statOf(path: PathLike, { end }: WalkOptions): Promise<DfsStat> {
+    const options = { end, link: FileLink.STAT };
+    return this.entries.read(path, 'stat', options, (handle, tx, { inode, small }) => handle.statFrom(inode, tx, small));
   }
 
   /** What concerns data goes by the file, whatever becomes of its name. */

@@ -1,4 +1,15 @@
-import type { DaosObject, FetchIod, FetchedValue, Lease, Transaction, Tx, UpdateIod } from '@daos/client';
+import type {
+  ArrayLink,
+  DaosObject,
+  FetchIod,
+  FetchedValue,
+  Lease,
+  LinkedValues,
+  SmallArray,
+  Transaction,
+  Tx,
+  UpdateIod,
+} from '@daos/client';
 import { DaosError, type Epoch, type ObjectId } from '@daos/common';
 import { decodeByteText, encodeByteText } from '@daos/gurt';
 
@@ -60,10 +71,29 @@ export async function entryFetchOid(folder: DaosObject, name: Buffer, tx?: Tx): 
   return value === undefined || value.present.length === 0 ? undefined : decodeOid(value.data);
 }
 
-/** The inode and, in the same round trip, a symlink's target. */
-export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx): Promise<FoundEntry | undefined> {
-  const [value, link] = await folder.fetch(tx, name, ENTRY_IODS);
-  return entryOf(value, link);
+/** The inode and, in the same round trip, a symlink's target and what `link` asks for. */
+export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx, link?: ArrayLink): Promise<FoundEntry | undefined> {
+  const [found] = await entriesFetchLinked(folder, [name], ENTRY_IODS, link, tx);
+  const entry = entryOf(found?.values[0], found?.values[1]);
+  return entry && found?.array ? { inode: entry.inode, target: entry.target, small: found.array } : entry;
+}
+
+/** What is read of a small file together with its entry. */
+export const FileLink = {
+  STAT: { idOffset: InodeOffset.OID, contentBytesMax: 0 },
+  CONTENT: { idOffset: InodeOffset.OID, contentBytesMax: 64 * 1024 },
+} as const;
+
+/** Values of entries, of which the first is the inode, with what `link` asks for of small files. */
+export async function entriesFetchLinked(
+  folder: DaosObject,
+  names: readonly Buffer[],
+  iods: readonly FetchIod[],
+  link: ArrayLink | undefined,
+  tx: Tx | undefined,
+): Promise<LinkedValues[]> {
+  if (link && folder.fetchLinked) return folder.fetchLinked(tx, names, iods, link);
+  return Promise.all(names.map(async (name) => ({ values: await folder.fetch(tx, name, iods), isOnlyAkey: false, array: undefined })));
 }
 
 /** Decodes what was fetched with `ENTRY_IODS`. DER_IO for a damaged entry. */
@@ -229,6 +259,8 @@ export interface FoundEntry {
   readonly target: Buffer | undefined;
   /** The names of this file share its inode, and hold this id in place of the object's. */
   readonly sharedId?: ObjectId;
+  /** The data of a small file, where it was read with the entry. */
+  readonly small?: SmallArray;
 }
 
 /** Extended attributes by name, in byte text. */

@@ -1,7 +1,7 @@
 // The times that stat shows derive from the epochs of objects (`effectiveTimes`), and a copy of an object has new epochs. A copy of a whole
 // container therefore reads the times of the original, and stores them in the copy's inodes as `utimens` would.
 import type { Container, FetchedValue, Tx } from '@daos/client';
-import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
 import { directoryEpochs } from './directory_times.js';
@@ -51,10 +51,11 @@ export async function dfsWriteTimes(container: Container, { directory, entries }
   const object = container.objOpen(directory);
   const names = entries.map(({ name }) => name);
   const stored = await object.fetchMany(names, FILE_IODS, { signal });
+  const epochs = await maxEpochsOf(entries, { container, signal });
   await container.runTx(
     (tx) =>
       forEachLimit(entries.entries(), QUERIES_IN_FLIGHT, async ([i, { name, oid, ...times }]) => {
-        const objectHlc = await container.objOpen(oid).queryMaxEpoch(undefined, { signal });
+        const objectHlc = epochs.get(oid) ?? (await container.objOpen(oid).queryMaxEpoch(undefined, { signal }));
         const [record, old] = stored[i] ?? [];
         const inode = old?.size ? inodeOf(record) : undefined;
         const annotation = old && inode && annotationOfCopy(Buffer.from(old.data), inode, times, objectHlc);
@@ -75,11 +76,14 @@ async function readDirectory(directory: ObjectId, walk: Walk, ancestors: Set<str
     signal.throwIfAborted();
     const page = await object.listDkeys(undefined, { anchor, limit: PAGE_ENTRIES, signal });
     const values = await object.fetchMany(page.items, ENTRY_IODS, { signal });
+    const inodes = values.map(intactInode);
+    const files = inodes.filter((inode) => inode !== undefined).filter(isFile);
+    const epochs = await maxEpochsOf(files, walk);
     const entries: EntryTimes[] = [];
     const subdirectories: ObjectId[] = [];
     await forEachLimit(page.items.entries(), QUERIES_IN_FLIGHT, async ([i, name]) => {
-      const inode = intactInode(values[i] ?? []);
-      const times = inode && (await unlessDer('INVAL', derivedTimes(inode, walk)));
+      const inode = inodes[i];
+      const times = inode && (await unlessDer('INVAL', derivedTimes(inode, epochs.get(inode.oid), walk)));
       if (times) entries.push({ name, oid: inode.oid, ...times });
       if (times && isDirectory(inode)) subdirectories.push(inode.oid);
     });
@@ -88,6 +92,16 @@ async function readDirectory(directory: ObjectId, walk: Walk, ancestors: Set<str
     anchor = page.next;
   } while (anchor);
   ancestors.delete(id);
+}
+
+/** The highest epochs that shared requests return, by the identity of the IDs; none if one ID is invalid. */
+async function maxEpochsOf(
+  entries: readonly { readonly oid: ObjectId }[],
+  { container, snapshot, signal }: Pick<Walk, 'container' | 'signal'> & { readonly snapshot?: Tx },
+): Promise<Map<ObjectId, Epoch | undefined>> {
+  const oids = entries.map(({ oid }) => oid);
+  const epochs = container.maxEpochs && (await unlessDer('INVAL', container.maxEpochs(snapshot, oids, { signal })));
+  return new Map(oids.map((oid, i) => [oid, epochs?.[i]]));
 }
 
 function intactInode([inode, link]: readonly FetchedValue[]): Inode | undefined {
@@ -100,11 +114,11 @@ function intactInode([inode, link]: readonly FetchedValue[]): Inode | undefined 
 }
 
 /** Undefined when the inode's own times apply: its object was never written. DER_INVAL when its ID is invalid. */
-async function derivedTimes(inode: Inode, { container, snapshot, signal }: Walk): Promise<Times | undefined> {
+async function derivedTimes(inode: Inode, known: Epoch | undefined, { container, snapshot, signal }: Walk): Promise<Times | undefined> {
   if (!isFile(inode) && !isDirectory(inode)) return undefined;
   const object = container.objOpen(inode.oid, { mode: 'ro' });
   const { epoch, modifiedEpoch } = isDirectory(inode)
     ? await directoryEpochs(object, snapshot)
-    : { epoch: await object.queryMaxEpoch(snapshot, { signal }), modifiedEpoch: undefined };
+    : { epoch: known ?? (await object.queryMaxEpoch(snapshot, { signal })), modifiedEpoch: undefined };
   return epoch === 0n ? undefined : effectiveTimes(inode, epoch, modifiedEpoch);
 }

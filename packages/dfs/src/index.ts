@@ -3,7 +3,7 @@ export { DfsConnection, dfsConnect, dfsConnectionFromGlobal, type DfsConnectOpti
 export { dfsFromGlobal, dfsHandleFromGlobal, dfsHandleToGlobal, dfsToGlobal } from './sharing/global_handle.js';
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
 export { DfsDirectory } from './handles/directory.js';
-export type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
+export type { DirectoryEntry, DirectoryEntryPlus, DirectoryEntryWithContent } from './handles/listed.js';
 export { dfsReadTimes, dfsWriteTimes, type DirectoryTimes, type EntryTimes } from './entry_times.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
 export { DfsFile, PUNCH_TO_END, type Fate, type FileAccess, type FileRange, type Offset, type Sighting } from './handles/file.js';

@@ -1,3 +1,4 @@
+import { FileLink } from './entry.js';
 import { DfsError, notRegularFile } from './error.js';
 import type { FileSystem } from './file_system.js';
 import { DfsFile } from './handles/file.js';
@@ -27,8 +28,8 @@ export class PathFiles {
 
   /** The content of a file as of one moment; undefined when it is too large for that. */
   async readSmall(path: PathLike): Promise<Buffer | undefined> {
-    const content = await this.entries.read(path, 'open', TARGET, (handle, tx) => {
-      if (handle instanceof DfsFile) return handle.readWhole(tx);
+    const content = await this.entries.read(path, 'open', { end: 'target', link: FileLink.CONTENT }, async (handle, tx, { small }) => {
+      if (handle instanceof DfsFile) return small?.content ?? handle.readWhole(tx, small?.size);
       throw notRegularFile(handle.inode, 'open', pathText(path));
     });
     if (!content) return undefined;

@@ -1,4 +1,4 @@
-import type { Tx } from '@daos/client';
+import type { ArrayLink, Tx } from '@daos/client';
 
 import type { DfsDirectory } from './handles/directory.js';
 import type { FoundEntry } from './entry.js';
@@ -20,6 +20,8 @@ export interface WalkOptions {
   readonly end: 'name' | 'entry' | 'target' | 'folder';
   /** Where nothing need be: at the end, or from any name of the path on. */
   readonly missing?: 'end' | 'any' | undefined;
+  /** What is read of a small file at the end, together with its entry. */
+  readonly link?: ArrayLink | undefined;
 }
 
 export const ENTRY: WalkOptions = { end: 'entry' };
@@ -165,7 +167,7 @@ export class PathWalker {
 
   private newWalk(path: PathLike, syscall: string, options: WalkOptions, tx: Tx | undefined): Walk {
     const text = pathText(path);
-    const { end, missing } = options;
+    const { end, missing, link } = options;
     // of a path as bytes, the text need not tell all
     const slash = typeof path === 'string' && path.length <= PATH_BYTES_MAX / CHARACTER_BYTES_MAX ? path.lastIndexOf('/') : -1;
     const last = text.slice(slash + 1);
@@ -173,11 +175,11 @@ export class PathWalker {
     const way = folderText === undefined ? undefined : folderText === '' ? this.start : this.fs.folders.ways.get(folderText);
     if (!way) {
       const components = pathComponents(path, syscall);
-      return { end, missing, syscall, path: text, from: this.root, components, folderText, tx, links: [], guesses: [] };
+      return { end, missing, link, syscall, path: text, from: this.root, components, folderText, tx, links: [], guesses: [] };
     }
     const components = [Buffer.from(last)];
     const links = [...way.links];
-    return { end, missing, syscall, path: text, from: way.folder, components, folderText: undefined, tx, links, guesses: [...links] };
+    return { end, missing, link, syscall, path: text, from: way.folder, components, folderText: undefined, tx, links, guesses: [...links] };
   }
 
   /** Goes to what one component names. */
@@ -190,7 +192,7 @@ export class PathWalker {
       return { folder: known };
     }
     const place = folder.entryPlace(name, walk.syscall);
-    const found = await findEntry(this.fs, folder.object, name, walk.tx);
+    const found = await findEntry(this.fs, folder.object, name, walk.tx, wantsFolder ? undefined : walk.link);
     if (!found) return undefined;
     const { inode, target } = found;
     if (wantsFolder && isDirectory(inode)) {

@@ -2,7 +2,7 @@ import type { DaosObject, DkeyListOptions, ListPage, Tx } from '@daos/client';
 import { DaosError, objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import { directoryEpochs } from '../directory_times.js';
-import type { FoundEntry, InodeChange } from '../entry.js';
+import { FileLink, type FoundEntry, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall, notRegularFile } from '../error.js';
 import { DfsFile, checkedAccess, type FileAccess } from './file.js';
 import type { FileSystem } from '../file_system.js';
@@ -18,7 +18,7 @@ import { FolderLink, anyLinkIn, brokenOf, type Link } from '../names/link.js';
 import { removeEntry, type RemoveOptions } from '../names/remove.js';
 import { exchangeEntries, renameEntry, type RenameOptions } from '../names/rename.js';
 import { findEntry, placeOf } from '../names/shared_inodes.js';
-import { withInodes, type DirectoryEntry, type DirectoryEntryPlus } from './listed.js';
+import { withContents, withInodes, type DirectoryEntry, type DirectoryEntryPlus, type DirectoryEntryWithContent } from './listed.js';
 import { DfsSpecial } from './special.js';
 import { effectiveTimes, statOfInode, type DfsStat } from '../stat.js';
 import { DfsSymlink } from './symlink.js';
@@ -167,6 +167,14 @@ export class DfsDirectory extends DfsHandle {
     return this.handleOf(this.entryPlace(name, 'lookup'), await this.existing(name, 'lookup'), access);
   }
 
+  /** Attributes of an entry; does not follow a symlink. One round trip for a small file that is stored with its entry. */
+  async statEntry(name: PathLike): Promise<DfsStat> {
+    const entry = this.entryPlace(name, 'stat');
+    const found = await dfsCall('stat', entry.path, () => findEntry(this.fs, this.object, entry.name, undefined, FileLink.STAT));
+    if (!found) throw new DfsError('ENOENT', 'stat', entry.path);
+    return this.anyHandleOf(entry, found, 'r').statFrom(found.inode, undefined, found.small);
+  }
+
   /** A second handle of this folder, to be closed on its own. */
   duplicate(): DfsDirectory {
     return new DfsDirectory(this.fs, this.place, this.opened, this.parent, this.creation);
@@ -274,6 +282,11 @@ export class DfsDirectory extends DfsHandle {
   /** As `readdir`, with the inode of each entry; entries removed meanwhile are left out. */
   async *readdirPlus(entries: AsyncIterable<DirectoryEntry> = this.readdir()): AsyncGenerator<DirectoryEntryPlus> {
     yield* withInodes(this.fs, this.object, this.path, entries);
+  }
+
+  /** As `readdirPlus`, with the content of files of up to 64 KiB: one request per target for 128 entries. */
+  async *readdirWithContent(): AsyncGenerator<DirectoryEntryWithContent> {
+    yield* withContents(this.fs, this.object, this.path, this.readdir());
   }
 
   /** Where a name of this folder stands. Throws EINVAL or ENOTSUP for a bad name. */

@@ -1,6 +1,6 @@
 import { isUint8Array } from 'node:util/types';
 
-import type { ArrayObject, OpOptions, Tx } from '@daos/client';
+import type { ArrayObject, OpOptions, SmallArray, Tx } from '@daos/client';
 import { isDaosError, type Epoch, type Recx } from '@daos/common';
 
 import { DfsError, dfsCall, unless } from '../error.js';
@@ -237,8 +237,8 @@ export class DfsFile extends DfsHandle {
   }
 
   /** All that the file holds, as the transaction sees it; undefined when that is more than is read at once. */
-  async readWhole(tx: Tx): Promise<Buffer | undefined> {
-    const size = await this.array.getSize({ tx });
+  async readWhole(tx: Tx, knownSize?: bigint): Promise<Buffer | undefined> {
+    const size = knownSize ?? (await this.array.getSize({ tx }));
     if (size > READ_AT_ONCE_MAX) return undefined;
     const content = Buffer.alloc(Number(size));
     if (size > 0n) await this.array.read({ idx: 0n, nr: size }, content, { tx });
@@ -250,8 +250,8 @@ export class DfsFile extends DfsHandle {
     return statOfInode(this.inode, this.inode, { epoch: 0n, storedBytes: 0n }, 0n, this.chunkSize);
   }
 
-  protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
-    const [own, { size, maxEpoch: epoch, isWhole }] = await Promise.all([inode, this.array.stat(tx && { tx })]);
+  protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx, small?: SmallArray): Promise<DfsStat> {
+    const [own, { size, maxEpoch: epoch, isWhole }] = await Promise.all([inode, small ?? this.array.stat(tx && { tx })]);
     return statOfInode(own, effectiveTimes(own, epoch), isWhole ? { epoch, storedBytes: size } : { epoch }, size, this.chunkSize);
   }
 

@@ -1,7 +1,7 @@
-import type { DaosObject, FileOp, Tx } from '@daos/client';
+import type { ArrayLink, DaosObject, FileOp, SmallArray, Tx } from '@daos/client';
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
-import { entryChange, entryFetchXattr, givenFields, type FoundEntry, type InodeChange } from '../entry.js';
+import { FileLink, entryChange, entryFetchXattr, givenFields, type FoundEntry, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
 import { checkedChunkSize, checkInodeFields, classId, nowNs, permissions, type FileSystem } from '../file_system.js';
 import { S_IFMT, S_ISVTX, isDirectory, isSymlink, type Inode } from '../layout.js';
@@ -84,7 +84,7 @@ export abstract class DfsHandle {
   }
 
   /** An inode that is still being read may come later: what else there is to ask is asked meanwhile. */
-  protected async statOf(inode: Inode | Promise<Inode>, _tx?: Tx): Promise<DfsStat> {
+  protected async statOf(inode: Inode | Promise<Inode>, _tx?: Tx, _small?: SmallArray): Promise<DfsStat> {
     return statOfInode(await inode, await inode);
   }
   protected async resize(_size: bigint): Promise<void> {
@@ -98,12 +98,16 @@ export abstract class DfsHandle {
 
   /** Attributes now, all as of one moment. ENOENT when the name is gone or names another object. */
   stat(): Promise<DfsStat> {
-    return unlessGone('stat', this.path, () => this.fs.read(async (tx) => this.statFrom((await this.ownEntry(tx)).inode, tx)));
+    const read = async (tx: Tx): Promise<DfsStat> => {
+      const { inode, small } = await this.ownEntry(tx, FileLink.STAT);
+      return this.statFrom(inode, tx, small);
+    };
+    return unlessGone('stat', this.path, () => this.fs.read(read));
   }
 
   /** Attributes from an inode that was read, or is being read: no round trip but the one for size and times of the data. */
-  async statFrom(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
-    const stat = await (tx ? this.statOf(inode, tx) : dfsCall('stat', this.path, () => this.statOf(inode)));
+  async statFrom(inode: Inode | Promise<Inode>, tx?: Tx, small?: SmallArray): Promise<DfsStat> {
+    const stat = await (tx ? this.statOf(inode, tx, small) : dfsCall('stat', this.path, () => this.statOf(inode, undefined, small)));
     this.fs.metrics?.count('STAT');
     return stat;
   }
@@ -186,8 +190,8 @@ export abstract class DfsHandle {
   }
 
   /** `BrokenLinks` when the name is gone or names another object. */
-  private async ownEntry(tx?: Tx): Promise<FoundEntry> {
-    const found = await findEntry(this.fs, this.place.folder, this.place.name, tx);
+  private async ownEntry(tx?: Tx, link?: ArrayLink): Promise<FoundEntry> {
+    const found = await findEntry(this.fs, this.place.folder, this.place.name, tx, link);
     if (!found || !objectIdEquals(found.inode.oid, this.oid)) throw new BrokenLinks([this.link]);
     return found;
   }

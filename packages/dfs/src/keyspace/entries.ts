@@ -1,8 +1,8 @@
-import type { DaosObject, FetchIod, FetchedValue, Tx, UpdateIod } from '@daos/client';
+import type { ArrayLink, DaosObject, FetchIod, FetchedValue, SmallArray, Tx, UpdateIod } from '@daos/client';
 import { DaosError } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { INODE_IOD, inodeOf, iodOfAccess, xattrKey } from '../entry.js';
+import { INODE_IOD, entriesFetchLinked, inodeOf, iodOfAccess, xattrKey } from '../entry.js';
 import type { FileSystem } from '../file_system.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
 import { LINK_XATTR } from '../links/container_link.js';
@@ -31,6 +31,8 @@ export interface Entry extends Readonly<Record<keyof typeof Xattr, Buffer | unde
   /** Where the inode and its extended attributes are stored. */
   readonly holder: DaosObject;
   readonly dkey: Buffer;
+  /** The data of a small file, where it was read with the entry. */
+  readonly small: SmallArray | undefined;
 }
 
 /** Symbolic links, special files and container links have no key, and are never followed. */
@@ -38,8 +40,16 @@ export function kindOf({ inode, link }: Entry): 'file' | 'directory' | 'other' {
   return isFile(inode) ? 'file' : isDirectory(inode) && !link ? 'directory' : 'other';
 }
 
-export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx, iods = IODS): Promise<Entry | undefined> {
-  const entry = decodeEntry(directory, name, await directory.fetch(tx, name, iods));
+export async function fetchEntry(
+  fs: FileSystem,
+  directory: DaosObject,
+  name: Buffer,
+  tx: Tx,
+  iods = IODS,
+  link?: ArrayLink,
+): Promise<Entry | undefined> {
+  const [found] = await entriesFetchLinked(directory, [name], iods, link, tx);
+  const entry = decodeEntry(directory, name, found?.values ?? [], found?.array);
   if (!entry || !isReference(entry.inode)) return entry;
   const dkey = sharedName(entry.inode.oid);
   const shared = decodeEntry(fs.shared, dkey, await fs.shared.fetch(tx, dkey, iods));
@@ -80,9 +90,20 @@ export function guardOf(entry: Entry): UpdateIod[] {
   return [iodOfAccess(entry.inode), ...xattrs];
 }
 
-function decodeEntry(holder: DaosObject, dkey: Buffer, values: readonly FetchedValue[]): Entry | undefined {
+function decodeEntry(holder: DaosObject, dkey: Buffer, values: readonly FetchedValue[], small?: SmallArray): Entry | undefined {
   const inode = inodeOf(values[0]);
   if (!inode) return undefined;
   const xattr = (index: number): Buffer | undefined => (values[index]?.size ? Buffer.from(values[index].data) : undefined);
-  return { inode, named: inode, holder, dkey, annotation: xattr(1), acl: xattr(2), link: xattr(3), mark: xattr(4), defaultAcl: xattr(5) };
+  return {
+    inode,
+    named: inode,
+    holder,
+    dkey,
+    small,
+    annotation: xattr(1),
+    acl: xattr(2),
+    link: xattr(3),
+    mark: xattr(4),
+    defaultAcl: xattr(5),
+  };
 }

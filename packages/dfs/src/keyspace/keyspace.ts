@@ -1,8 +1,8 @@
-import type { Container, Tx } from '@daos/client';
+import type { ArrayLink, Container, Tx } from '@daos/client';
 import type { Epoch } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import { entryChange } from '../entry.js';
+import { FileLink, entryChange } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
@@ -116,7 +116,7 @@ export class Keyspace {
   async open(key: string, user: User, { isWhole = false } = {}): Promise<OpenKey | undefined> {
     const path = parseKey(key);
     const found = await this.paths.read(async (walk) => {
-      const { entry, location } = await find(walk, path, user);
+      const { entry, location } = await find(walk, path, user, isWhole ? FileLink.CONTENT : FileLink.STAT);
       if (!entry) return undefined;
       requireAccess(user, entry, Access.READ, key);
       return this.readVersion(entry, location, walk.tx, isWhole);
@@ -128,13 +128,14 @@ export class Keyspace {
     const { fs } = this;
     const { inode } = entry;
     const array = kindOf(entry) === 'file' ? fs.openFileArray(inode, 'ro') : undefined;
-    const likelySize = isWhole && array ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
+    const known = isWhole ? entry.small?.content : undefined;
+    const likelySize = isWhole && array && !known ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
     const content = likelySize > 0 && likelySize <= INLINE_BYTES_MAX ? Buffer.allocUnsafe(likelySize) : undefined;
     const [info] = await Promise.all([
       currentInfo(fs, location, entry, tx, array),
       content && array?.read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx }),
     ]);
-    return info && { info, inode, at: tx.epoch, content: info.size === likelySize ? content : undefined };
+    return info && { info, inode, at: tx.epoch, content: known ?? (info.size === likelySize ? content : undefined) };
   }
 
   /** Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. */
@@ -303,9 +304,9 @@ export class Keyspace {
   }
 }
 
-async function find(walk: Walk, path: KeyPath, user: User): Promise<{ entry: Entry | undefined; location: Location }> {
+async function find(walk: Walk, path: KeyPath, user: User, link?: ArrayLink): Promise<{ entry: Entry | undefined; location: Location }> {
   const { directory, above, missing } = await walk.to(path.parents, user, path.key);
-  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS) : undefined;
+  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS, link) : undefined;
   const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
   return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
 }

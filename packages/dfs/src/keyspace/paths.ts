@@ -1,4 +1,4 @@
-import type { DaosObject, FetchIod, Lease, Tx, UpdateIod } from '@daos/client';
+import type { ArrayLink, DaosObject, FetchIod, Lease, Tx, UpdateIod } from '@daos/client';
 import { DaosError, objectIdEquals } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
@@ -95,8 +95,8 @@ export class Walk {
     return this.remember('', entry);
   }
 
-  entry(directory: Directory, name: ByteString, iods?: readonly FetchIod[]): Promise<Entry | undefined> {
-    return fetchEntry(this.fs, directory.object, Buffer.from(name, 'latin1'), this.tx, iods);
+  entry(directory: Directory, name: ByteString, iods?: readonly FetchIod[], link?: ArrayLink): Promise<Entry | undefined> {
+    return fetchEntry(this.fs, directory.object, Buffer.from(name, 'latin1'), this.tx, iods, link);
   }
 
   /** Every change of a directory's names is announced by this or by `removes`. */

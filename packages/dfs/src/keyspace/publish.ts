@@ -69,7 +69,7 @@ export async function currentInfo(
 ): Promise<KeyInfo | undefined> {
   if (!entry) return undefined;
   if (kindOf(entry) === 'directory') return entry.annotation && infoOf(at, entry, NO_CONTENT);
-  return infoOf(at, entry, await (opened ?? fs.openFileArray(entry.inode, 'ro')).stat({ tx }));
+  return infoOf(at, entry, entry.small ?? (await (opened ?? fs.openFileArray(entry.inode, 'ro')).stat({ tx })));
 }
 
 /** The entry of a directory that a user's key creates. */

@@ -1,4 +1,4 @@
-import type { DaosObject, Tx } from '@daos/client';
+import type { ArrayLink, DaosObject, Tx } from '@daos/client';
 import { DaosError, objectIdEquals, type ObjectId } from '@daos/common';
 
 import { NO_XATTRS, entryFetchWithTarget, type FoundEntry, type WholeEntry } from '../entry.js';
@@ -57,12 +57,13 @@ export async function findEntry(
   folder: DaosObject,
   name: Buffer,
   tx?: Tx,
+  link?: ArrayLink,
 ): Promise<FoundEntry | undefined> {
   for (let tries = 1; tries <= TRIES_MAX; tries++) {
-    const found = await entryFetchWithTarget(folder, name, tx);
+    const found = await entryFetchWithTarget(folder, name, tx, link);
     if (!found || !isReference(found.inode)) return found;
     const { oid: sharedId } = found.inode;
-    const whole = await entryFetchWithTarget(shared, sharedName(sharedId), tx);
+    const whole = await entryFetchWithTarget(shared, sharedName(sharedId), tx, link);
     if (whole) return { ...whole, sharedId };
     // the last name has gone between the two reads; in a transaction both are as of one moment
     if (tx) break;

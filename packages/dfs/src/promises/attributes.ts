@@ -1,4 +1,5 @@
 import type { Dfs } from '../dfs.js';
+import { FileLink } from '../entry.js';
 import type { AttributeChange } from '../handles/handle.js';
 import { S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import type { PathLike } from '../name.js';
@@ -41,13 +42,14 @@ export async function editPath(dfs: Dfs, path: PathLike, follow: boolean, edit: 
 }
 
 export async function statPath(dfs: Dfs, path: PathLike, follow: boolean): Promise<InodeStat> {
-  return dfs.entries.read(absolute(path), 'stat', follow ? TARGET : ENTRY, async (handle, tx, { inode }) => ({
+  const options = { end: follow ? 'target' : 'entry', link: FileLink.STAT } as const;
+  return dfs.entries.read(absolute(path), 'stat', options, async (handle, tx, { inode, small }) => ({
     oid: inode.oid,
-    stat: await handle.statFrom(inode, tx),
+    stat: await handle.statFrom(inode, tx, small),
   }));
 }
 
-/** The inode at a path: one round trip less than `statPath`. */
+/** The inode at a path, without a look at its data. */
 export async function inodeAt(dfs: Dfs, path: PathLike, follow: boolean): Promise<Inode> {
   return (await dfs.entries.find(absolute(path), 'stat', follow ? TARGET : ENTRY)).found.inode;
 }

@@ -63,7 +63,11 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
 
   dfs_exchange: ({ dfs, parent, name, other_parent, other_name }) =>
     directoryOf(dfs, parent).exchange(name, directoryOf(dfs, other_parent), other_name),
-  dfs_stat: async ({ dfs, parent, name, stbuf }) => returnStat(await lookupName(dfs, parent, name, O_NOFOLLOW), stbuf),
+  async dfs_stat({ dfs, parent, name, stbuf }) {
+    const directory = directoryOf(dfs, parent);
+    const stat = await (!name || name.toString() === '/' ? directory.stat() : directory.statEntry(name));
+    if (!stbuf.isNull) stbuf.write(statBytes(stat));
+  },
   dfs_ostat: async ({ obj, stbuf }) => stbuf.write(statBytes(await obj.handle.stat())),
   dfs_osetattr: ({ obj, stbuf, flags }) => setAttributes(obj.handle, stbuf, flags),
   dfs_access: async ({ dfs, parent, name, mask }) => (await lookupName(dfs, parent, name, 0)).checkAccess(mask),
