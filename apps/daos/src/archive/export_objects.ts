@@ -12,11 +12,21 @@ const DKEYS_IN_FLIGHT = 32;
 const BYTES_IN_FLIGHT = 32 * 1024 * 1024;
 /** Array values are read in pieces of this size, or of one record if that is larger. */
 const PIECE_BYTES = 4 * 1024 * 1024;
+/** Objects or dkeys that are read together, of up to 64 KiB each. */
+const BATCH_ITEMS = 256;
+const BATCHES_IN_FLIGHT = 2;
 const NO_DATA = new Uint8Array(0);
+
+/** A dkey, or without one a whole object. */
+interface Item {
+  readonly oid: ObjectId;
+  readonly dkey?: Uint8Array;
+}
 
 /** Reads every value of every object in a snapshot. It reads as applications do, so redundancy and placement leave no trace. */
 export class ObjectExporter {
   private readonly dkeySlots = new Semaphore(DKEYS_IN_FLIGHT);
+  private readonly batchSlots = new Semaphore(BATCHES_IN_FLIGHT);
   private readonly budget = new ByteBudget(BYTES_IN_FLIGHT);
   private readonly scope: FailureScope;
   private readonly options: { readonly signal: AbortSignal };
@@ -35,15 +45,40 @@ export class ObjectExporter {
   run(): Promise<void> {
     const { scope } = this;
     const oids = this.container.objects({ ...this.options, tx: this.snapshot });
-    return scope.run(() => forEachLimit(oids, OBJECTS_IN_FLIGHT, (oid) => scope.run(() => this.exportObject(oid))));
+    const rest = this.exportSmall(oids, (oid) => ({ oid }));
+    return scope.run(() => forEachLimit(rest, OBJECTS_IN_FLIGHT, (oid) => scope.run(() => this.exportObject(oid))));
   }
 
   private async exportObject(oid: ObjectId): Promise<void> {
     await using object = this.container.objOpen(oid, { mode: 'ro', at: this.snapshot });
-    await forEachLimit(object.dkeys(undefined, this.options), DKEYS_IN_FLIGHT, (dkey) =>
-      this.dkeySlots.run(() => this.scope.run(() => this.exportDkey(object, dkey))),
-    );
+    const dkeys = object.dkeys(undefined, this.options);
+    // The chunks of an array that is not small are large.
+    const rest = objectTypeIsArray(objectIdType(oid)) ? dkeys : this.exportSmall(dkeys, (dkey) => ({ oid, dkey }));
+    await forEachLimit(rest, DKEYS_IN_FLIGHT, (dkey) => this.dkeySlots.run(() => this.scope.run(() => this.exportDkey(object, dkey))));
     this.totals.objects++;
+  }
+
+  /** Exports the small ones of objects or dkeys, many per request, and yields the others. */
+  private async *exportSmall<T>(all: AsyncIterable<T>, itemOf: (one: T) => Item): AsyncGenerator<T> {
+    const restOf = async (batch: T[]): Promise<T[]> => {
+      const isDone = await this.batchSlots.run(() => this.scope.run(() => this.exportBatch(batch.map(itemOf))));
+      return batch.filter((_, i) => !isDone[i]);
+    };
+    const waiting: T[] = [];
+    for await (const one of all) if (waiting.push(one) === BATCH_ITEMS) yield* await restOf(waiting.splice(0));
+    yield* await restOf(waiting);
+  }
+
+  private async exportBatch(items: readonly Item[]): Promise<boolean[]> {
+    const dumps = (await this.container.dump?.(this.snapshot, items, this.options)) ?? [];
+    for (const [i, { oid, dkey: only }] of items.entries()) {
+      for (const { dkey, akey, size: recordSize, present, data } of dumps[i] ?? []) {
+        const [recxs] = piecesOf(present, BigInt(PIECE_BYTES));
+        await this.emit(recxs ? { kind: 'extents', oid, dkey, akey, recordSize, recxs, data } : { kind: 'single', oid, dkey, akey, data });
+      }
+      if (dumps[i] && !only) this.totals.objects++;
+    }
+    return dumps.map((dump) => dump !== undefined);
   }
 
   private async exportDkey(object: DaosObject, dkey: Uint8Array): Promise<void> {

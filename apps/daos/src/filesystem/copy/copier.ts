@@ -167,7 +167,7 @@ export class Copier {
 
   private async list(finish: Finish, stack: Finish[], found: Step[]): Promise<void> {
     const { source, folder } = finish;
-    const nodes = source.nodes()[Symbol.asyncIterator]();
+    const nodes = source.nodes({ willRead: true })[Symbol.asyncIterator]();
     for (;;) {
       const next = await attempt('Failed to read directory', source.path, () => nodes.next()).catch((error: CopyError) => {
         throw error.status.der === 'NONEXIST' ? new SourceGone(source.path) : error;

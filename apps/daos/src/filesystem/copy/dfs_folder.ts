@@ -9,6 +9,7 @@ import {
   type CreatedEntry,
   type Dfs,
   type DfsHandle,
+  type DirectoryEntryWithContent,
   type Inode,
   type ModeOptions,
   type SpecialOptions,
@@ -45,6 +46,7 @@ const SPECIAL_TYPES: Readonly<Record<number, SpecialOptions['type']>> = {
 /** An entry with its inode, which is enough to open it without another lookup. */
 interface DfsNode extends TreeNode {
   readonly inode: Inode;
+  readonly listed: DirectoryEntryWithContent | undefined;
 }
 
 /** A directory in a POSIX container. ACLs are stored as extended attributes in Linux's format, and the mount enforces them. */
@@ -64,8 +66,9 @@ export class DfsFolder implements TreeFolder {
     return this.child(place.name, this.folder.child(place, inode));
   }
 
-  async *nodes(): AsyncGenerator<TreeNode> {
-    for await (const { rawName, inode } of this.folder.readdirPlus()) yield this.nodeOf(rawName, inode);
+  async *nodes({ willRead } = { willRead: false }): AsyncGenerator<TreeNode> {
+    if (willRead) for await (const entry of this.folder.readdirWithContent()) yield this.nodeOf(entry.rawName, entry.inode, entry);
+    else for await (const { rawName, inode } of this.folder.readdirPlus()) yield this.nodeOf(rawName, inode);
   }
 
   async node(name: Buffer): Promise<TreeNode | undefined> {
@@ -95,7 +98,7 @@ export class DfsFolder implements TreeFolder {
 
   async openSource(node: TreeNode): Promise<SourceFile> {
     const found = await this.open(node);
-    if (found instanceof DfsFile) return new DfsSource(found);
+    if (found instanceof DfsFile) return new DfsSource(found, listedOf(node)?.small?.content);
     throw new DfsError('EISDIR', 'open', found.path);
   }
 
@@ -107,6 +110,8 @@ export class DfsFolder implements TreeFolder {
   }
 
   async modifiedNs(node: TreeNode): Promise<bigint> {
+    const listed = listedOf(node);
+    if (listed?.small) return (await (await this.open(node)).statFrom(listed.inode, undefined, listed.small)).mtimeNs;
     await using found = await this.lookup(node.name, 'r');
     return (await found.stat()).mtimeNs;
   }
@@ -216,8 +221,9 @@ export class DfsFolder implements TreeFolder {
     return this.folder.close();
   }
 
-  private async readSelected({ name }: TreeNode, isWanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
-    const store = this.xattrsOf(name);
+  private async readSelected(node: TreeNode, isWanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
+    if (listedOf(node)?.mayHaveXattrs === false) return new Map();
+    const store = this.xattrsOf(node.name);
     const keys = (await store.list()).filter(isWanted);
     return new Map<string, Uint8Array>(await Promise.all(keys.map(async (key) => [key, await store.get(key)] as const)));
   }
@@ -247,7 +253,7 @@ export class DfsFolder implements TreeFolder {
     return Promise.resolve(this.folder.handleOf(this.folder.entryPlace(node.name, 'open'), { inode: node.inode, target: undefined }, 'r'));
   }
 
-  private nodeOf(name: Buffer, inode: Inode): DfsNode {
+  private nodeOf(name: Buffer, inode: Inode, listed?: DirectoryEntryWithContent): DfsNode {
     const { mode, uid, gid, oid, rdev = 0, linkCount = 1 } = inode;
     const { uuid } = this.files.container;
     const hardLinks = linkCount > 1 ? { key: `${uuid}/${objectIdToString(oid)}`, count: linkCount } : undefined;
@@ -264,6 +270,7 @@ export class DfsFolder implements TreeFolder {
       hardLinks,
       identity,
       inode,
+      listed,
     };
   }
 }
@@ -272,7 +279,11 @@ class DfsSource implements SourceFile {
   /** Of the data that were found last. */
   private dataEnd = 0;
 
-  constructor(private readonly file: DfsFile) {}
+  constructor(
+    private readonly file: DfsFile,
+    /** All of the file, if the listing has read it. */
+    private readonly content: Buffer | undefined,
+  ) {}
 
   /** Is asked with rising offsets. The beginning counts as data: most files end in their first piece, which costs less than a search. */
   async nextData(offset: number): Promise<number | undefined> {
@@ -284,7 +295,7 @@ class DfsSource implements SourceFile {
   }
 
   read(into: Uint8Array, offset: number): Promise<number> {
-    return this.file.read(into, offset);
+    return this.content ? Promise.resolve(this.content.subarray(offset).copy(into)) : this.file.read(into, offset);
   }
 
   async size(): Promise<number> {
@@ -327,4 +338,8 @@ export function creationMode(mode: number, policy: ModePolicy): ModeOptions {
 
 function isDfsNode(node: TreeNode): node is DfsNode {
   return 'inode' in node;
+}
+
+function listedOf(node: TreeNode): DirectoryEntryWithContent | undefined {
+  return isDfsNode(node) ? node.listed : undefined;
 }

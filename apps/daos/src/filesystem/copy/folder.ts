@@ -69,7 +69,8 @@ export interface TargetFile {
 export interface TreeFolder {
   /** Absolute in its tree, as byte text. */
   readonly path: string;
-  nodes(): AsyncIterable<TreeNode>;
+  /** `willRead`: the entries are about to be copied, so small files may be read with the listing. */
+  nodes(options?: { readonly willRead: boolean }): AsyncIterable<TreeNode>;
   /** The entry with this name, symlinks not followed; undefined when there is none. */
   node(name: Buffer): Promise<TreeNode | undefined>;
   /** The identity of what a symlink leads to; undefined when it leads nowhere. */

@@ -1,0 +1,111 @@
+import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
+import { join } from 'node:path';
+import { Readable } from 'node:stream';
+
+import type { RpcCaller } from '@daos/cart';
+import { daosInit, type Daos, type Pool } from '@daos/client';
+import { dfsCheck, dfsMount, type Dfs } from '@daos/dfs';
+import { Keyspace } from '@daos/dfs/keyspace';
+import { TxOpKind } from '@daos/object/rpc';
+
+import { TempSystem } from '../../src/index.js';
+import { dumpFiles } from '../container_dump.js';
+import { runDaos } from './daos_in_process.js';
+
+const FILES = 300;
+const NAMES = Array.from({ length: FILES }, (_, i) => `d${i % 2}/f${i}`);
+const FEW = NAMES.slice(0, 20);
+const ROOT = { uid: 0, gid: 0, gids: [0] };
+
+describe('small files on four targets', () => {
+  let temp: TempSystem;
+  let client: Daos;
+  let pool: Pool;
+  let files: Dfs;
+  const at = (...path: string[]): string => join(temp.work, ...path);
+  const daos = async (line: string) => expect(await runDaos(temp, line.split(' '))).toMatchObject({ isSuccess: true });
+
+  /** The object RPCs of this process, without those for leases, and the most targets that a commit has written to. */
+  async function costOf(work: () => Promise<unknown>) {
+    const { dc } = pool as unknown as { dc: { system: { cart: RpcCaller } } };
+    const carts = Object.getPrototypeOf(dc.system.cart) as RpcCaller;
+    const { call } = carts;
+    const cost = { reads: 0, commits: 0, writers: 0 };
+    carts.call = function (...args) {
+      const [, { name }, input] = args;
+      const { ops = [] } = input as { ops?: { kind: number; places: number[] }[] };
+      const written = ops.filter(({ kind }) => kind !== TxOpKind.READ && kind !== TxOpKind.EXPECT);
+      cost.writers = Math.max(cost.writers, new Set(written.flatMap(({ places }) => places.filter((_, i) => i % 2 === 0))).size);
+      if (/^OBJ_(?!LEASE|SESSION)/.test(name)) cost[/CPD|UPDATE|PUNCH/.test(name) ? 'commits' : 'reads']++;
+      return call.apply(this, args) as never;
+    };
+    await work().finally(() => Object.assign(carts, { call }));
+    return cost;
+  }
+
+  /** The cheapest call has met no conflict, and no expired lease of a directory. */
+  async function costOfEach(work: (name: string) => Promise<unknown>) {
+    const costs = [];
+    for (const name of FEW) costs.push(await costOf(() => work(name)));
+    const [reads, commits] = [costs.map((cost) => cost.reads), costs.map((cost) => cost.commits)];
+    return { reads: Math.min(...reads), commits: Math.min(...commits), writers: Math.max(...costs.map((cost) => cost.writers)) };
+  }
+
+  beforeAll(async () => {
+    temp = await TempSystem.start({ targets: 4 });
+    client = await daosInit({ agentDir: temp.system.agentDir });
+    pool = await client.poolConnect('tank');
+    files = await dfsMount(await pool.contOpen('home', { mode: 'rw' }), { posix: true });
+  });
+  afterAll(async () => {
+    await client.close();
+    await temp.remove();
+  });
+
+  it('take one commit on one target to create or remove, and one request to stat or read', async () => {
+    for (const name of ['/d0', '/d1']) await files.mkdir(name);
+    const read = { reads: 1, commits: 0, writers: 0 };
+    expect(await costOfEach((name) => files.writeFile(`/${name}`, name))).toEqual({ reads: 0, commits: 1, writers: 1 });
+    expect(await costOfEach(async (name) => expect((await files.stat(`/${name}`)).size).toBe(BigInt(name.length)))).toEqual(read);
+    expect(await costOfEach(async (name) => expect(await files.readFile(`/${name}`, 'utf8')).toBe(name))).toEqual(read);
+    expect(await costOfEach((name) => files.remove(`/${name}`))).toEqual({ reads: 1, commits: 1, writers: 1 });
+  });
+
+  it('take one request as keys, and are removed together', async () => {
+    const keyspace = await Keyspace.mount(files.container);
+    const put = (key: string) => keyspace.put(key, ROOT, { size: 1, data: Readable.from([Buffer.of(1)]), annotation: () => Buffer.of() });
+    for (const key of ['k/d0/first', 'k/d1/first', 'linked']) await put(key);
+    await files.link('/linked', '/link');
+    expect(await costOfEach((name) => put(`k/${name}`))).toMatchObject({ commits: 1, writers: 1 });
+    const get = async (name: string) => expect((await keyspace.open(`k/${name}`, ROOT, { isWhole: true }))?.content).toEqual(Buffer.of(1));
+    expect(await costOfEach(get)).toMatchObject({ reads: 1 });
+    const keys = FEW.map((name) => `k/${name}`);
+    const remove = async (all: string[], user = ROOT) => [...(await keyspace.removeFiles(new Map(all.map((key) => [key, user]))))].sort();
+    expect(await remove(keys, { uid: 54321, gid: 54321, gids: [] })).toEqual([]);
+    const cost = await costOf(async () => expect(await remove([...keys, 'linked', 'k', 'a//b'])).toEqual([...keys].sort()));
+    expect(cost.commits).toBeLessThanOrEqual(2);
+    expect(cost.reads).toBeLessThan(keys.length);
+    await remove(['k/d0/first', 'k/d1/first']);
+    await expect(files.stat('/k')).rejects.toMatchObject({ code: 'ENOENT' });
+    await keyspace.close();
+  });
+
+  it('share requests and commits in copies, backups, restores and recursive removals', async () => {
+    for (const name of ['d0', 'd1']) mkdirSync(at('tree', name), { recursive: true });
+    for (const name of NAMES) writeFileSync(at('tree', name), name);
+    writeFileSync(at('tree', 'large'), Buffer.alloc(3 << 20, 1));
+    const expectBatched = async (line: string) => {
+      const { reads, commits } = await costOf(() => daos(line));
+      expect(reads).toBeLessThan(FILES / 2);
+      expect(commits).toBeLessThan(FILES / 10);
+    };
+    await expectBatched(`fs copy -s ${at('tree')} -d daos://tank/home/tree`);
+    await expectBatched(`fs copy --preserve -s daos://tank/home/tree -d ${at('back')}`);
+    expect(NAMES.map((name) => readFileSync(at('back', name), 'utf8'))).toEqual(NAMES);
+    await expectBatched(`container backup tank home --file ${at('archive')}`);
+    await expectBatched(`container restore tank restored --file ${at('archive')}`);
+    expect(await dumpFiles(await pool.contOpen('restored'))).toEqual(await dumpFiles(files.container));
+    await expectBatched('fs rm -r daos://tank/home/tree');
+    expect((await dfsCheck(files.container)).leaked).toEqual([]);
+  });
+});
