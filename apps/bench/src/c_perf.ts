@@ -11,6 +11,7 @@ import { Command } from 'commander';
 import { compileWithSdk } from './c/compile.js';
 import { CWorker, type CpuRound, type Workload } from './c/worker.js';
 import { ROUND_MS } from './measure/in_turns.js';
+import { wholeNumber } from './measure/size_option.js';
 
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
 const [POOL, CONTAINER, PATH, FILE_BYTES] = ['tank', 'c_perf', '/data', 16 * MIB];
@@ -29,13 +30,14 @@ const WORKLOADS = [false, true].flatMap((isWrite) => {
 });
 
 export async function main(argv: readonly string[]): Promise<void> {
-  const { sdk } = new Command('c_perf')
+  const { sdk, targets } = new Command('c_perf')
     .description('Measures file I/O through libdfs and through the TypeScript client, in alternating rounds on a temporary system.')
     .option('--sdk <dir>', 'the result of `npm run sdk`; without it, an SDK is built first', (path) => resolve(path))
+    .option('--targets <n>', 'number of targets per engine', wholeNumber, 2)
     .parse([...argv])
-    .opts<{ sdk?: string }>();
+    .opts<{ sdk?: string; targets: number }>();
   const work = await mkdtemp(join(tmpdir(), 'daos-c-'));
-  const system = new LocalSystem({ dir: join(work, 'system') });
+  const system = new LocalSystem({ dir: join(work, 'system'), targets });
   try {
     const program = await compileWithSdk('c/worker.c', work, sdk);
     await system.start();

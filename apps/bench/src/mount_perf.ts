@@ -22,6 +22,8 @@ interface Options extends JobSizes {
   readonly jobs: readonly JobId[];
   readonly places: readonly PlaceId[];
   readonly rdFac: number;
+  readonly targets: number;
+  readonly second?: readonly string[];
   readonly rounds: number;
   readonly timeout: number;
   readonly dir: string;
@@ -38,6 +40,8 @@ export async function main(argv: readonly string[]): Promise<void> {
     .option('--file-mib <n>', 'size of the file that is written and read', wholeNumber, 512)
     .option('--reads <n>', 'number of random 4 KiB reads and of random 4 KiB writes', wholeNumber, 5000)
     .option('--rd-fac <n>', 'redundancy factor of the container; the system has n + 1 engines', atMost(RD_FAC_MAX, scaledCount), 0)
+    .option('--targets <n>', 'number of targets per engine', wholeNumber, 2)
+    .option('--second <directories...>', 'the same directories in a second mount, in their order, for the jobs of a second client')
     .option('--rounds <n>', 'number of rounds; the best is reported', wholeNumber, 1)
     .option('--timeout <seconds>', 'time after which a program of a job is killed', atMost(TIMEOUT_SECONDS_MAX, wholeNumber), 1800)
     .option('--dir <dir>', 'directory in which the system and the local baseline are created', tmpdir())
@@ -53,11 +57,16 @@ export async function main(argv: readonly string[]): Promise<void> {
 async function measure(options: Options, directories: readonly string[]): Promise<Result[]> {
   const dir = existingDirectory(options.dir);
   const own: Record<PlaceId, Place> = {
-    dfuse: dfusePlace([], dir, options.rdFac),
-    async: dfusePlace(['--async'], dir, options.rdFac),
+    dfuse: dfusePlace([], dir, options.rdFac, options.targets),
+    async: dfusePlace(['--async'], dir, options.rdFac, options.targets),
     local: directoryPlace('local disk', dir),
   };
-  const places = [...options.places.map((id) => own[id]), ...directories.map((path) => directoryPlace(path, existingDirectory(path)))];
+  const seconds = (options.second ?? []).map(existingDirectory);
+  if (seconds.length > directories.length) throw new Error('--second names more directories than are compared; list those before it');
+  const places = [
+    ...options.places.map((id) => own[id]),
+    ...directories.map((path, i) => directoryPlace(path, existingDirectory(path), seconds[i])),
+  ];
   const onProgress = (line: string): void => void process.stderr.write(`${line}\n`);
 
   return withInterruption((signal) =>

@@ -22,6 +22,7 @@ interface S3PerfOptions {
   readonly servers: readonly string[];
   readonly small: number;
   readonly large: number;
+  readonly targets: number;
   readonly dir: string;
   readonly json?: boolean;
 }
@@ -70,7 +71,7 @@ async function createBucket(client: S3Client): Promise<void> {
 async function measureServer(kind: ServerKind, options: S3PerfOptions): Promise<Rates> {
   const dir = await mkdtemp(join(options.dir, 's3_perf-'));
   try {
-    const server = await kind.start(dir);
+    const server = await kind.start(dir, options.targets);
     const client = new S3Client(server.port, server.credentials);
     try {
       await createBucket(client);
@@ -93,6 +94,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     .addOption(new Option('--servers <names...>', 'servers to measure').choices(names).default(names))
     .option('--small <count>', 'objects of 4 KiB, which are also listed', count, 10_000)
     .option('--large <count>', 'objects of 16 MiB', count, 96)
+    .option('--targets <n>', 'number of targets of the DAOS engine', count, 2)
     .option('-D, --dir <dir>', "directory for the servers' storage", tmpdir())
     .option('--json', 'print one JSON object per server')
     .parse([...argv])

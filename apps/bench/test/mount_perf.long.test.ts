@@ -38,21 +38,33 @@ describe('mount_perf', () => {
   itIf(['git', 'sqlite3', 'fio'].every(isInstalled))('runs every job in a named directory, and leaves only what was there', () => {
     const other = join(dir, 'other');
     mkdirSync(join(other, 'tree'), { recursive: true });
-    const { status, stdout } = run(['--json', '--places', 'local', other], { GIT_INDEX_FILE: join(other, 'index') });
+    const { status, stdout } = run(['--json', '--places', 'local', other, '--second', other], { GIT_INDEX_FILE: join(other, 'index') });
     expect(parse(stdout)).toMatchObject(
-      JOB_IDS.flatMap((job) => ['local disk', other].map((place) => ({ ...OK, job, place, dfuse_peak_mb: null }))),
+      JOB_IDS.flatMap((job) =>
+        ['local disk', other].map((place) =>
+          job.endsWith('2') && place !== other ? { job, place, status: 'skipped' } : { ...OK, job, place, dfuse_peak_mb: null },
+        ),
+      ),
     );
     expect(status).toBe(0);
     expect(readdirSync(dir, { recursive: true })).toEqual(['other', 'other/tree']);
   });
 
   itIf(existsSync('/dev/fuse') && isInstalled('fusermount3'))('measures a mount of a replicated container, and removes its system', () => {
-    const { status, stdout } = run(['--json', '--places', 'dfuse,async', '--jobs', 'diff', '--rd-fac', '1']);
+    const { status, stdout } = run(['--json', '--places', 'dfuse,async', '--jobs', 'diff,diff2', '--rd-fac', '1', '--targets', '1']);
     expect(parse(stdout)).toMatchObject(
-      ['dfuse', 'dfuse --async'].map((place) => ({ ...OK, job: 'diff', place, dfuse_peak_mb: expect.any(Number) })),
+      ['diff', 'diff2'].flatMap((job) =>
+        ['dfuse', 'dfuse --async'].map((place) => ({ ...OK, job, place, dfuse_peak_mb: expect.any(Number) })),
+      ),
     );
     expect(status).toBe(0);
     expect(readdirSync(dir)).toEqual([]);
+  });
+
+  it('runs the job of a second client in the second mount', () => {
+    mkdirSync(join(dir, 'unrelated'));
+    const { stdout } = run(['--json', '--places', 'local', '--jobs', 'ls2', dir, '--second', join(dir, 'unrelated')]);
+    expect(parse(stdout)).toMatchObject([{ status: 'skipped' }, { status: 'failed' }]);
   });
 
   it('runs the job that a chosen job depends on, without reporting it', () => {
@@ -81,6 +93,7 @@ describe('mount_perf', () => {
 
   it.each([
     [['--jobs', 'tar,untar'], '"untar" is not one of tar, ls'],
+    [['--second', '.'], '--second names more directories'],
     [['--rd-fac', '5'], 'expected at most 4'],
     [[MOUNT_PERF], 'mount_perf.mjs is not a directory'],
   ])('rejects bad arguments before it runs anything (%#)', (args, message) => {

@@ -48,7 +48,7 @@ export async function runBenchmark(plan: Plan): Promise<Result[]> {
 
 async function prepareInputs(jobs: readonly Job[], plan: Plan): Promise<void> {
   const commands = jobs.flatMap((job) => (missingProgram(job) ? [] : (job.prepare ?? [])));
-  if (commands.length === 0) return;
+  if (commands.length === 0 && !jobs.some((job) => job.onFirstClient)) return;
   writeSourceTree(join(plan.inputs, TREE), plan.files);
   // Otherwise the first job that flushes the local disk would pay for the inputs.
   await runPrograms([...commands, ['sync', '--file-system', '.']], plan.inputs, plan);
@@ -75,10 +75,17 @@ function whyNotRun(job: Job, earlier: Outcomes): Outcome | undefined {
   return input && input.status !== 'ok' ? { status: input.status, reason: `needs job ${job.after}: ${input.reason}` } : undefined;
 }
 
-async function runJob(job: Job, { directory, dfusePid }: Workspace, limits: Limits): Promise<Outcome> {
+async function runJob(job: Job, workspace: Workspace, limits: Limits): Promise<Outcome> {
   limits.signal.throwIfAborted();
+  const timed = async ({ directory, dfusePid }: Workspace): Promise<Outcome> => ({
+    status: 'ok',
+    ...(await usageOf(() => runPrograms(job.commands, directory, limits), dfusePid)),
+  });
   try {
-    return { status: 'ok', ...(await usageOf(() => runPrograms(job.commands, directory, limits), dfusePid)) };
+    if (!job.onFirstClient) return await timed(workspace);
+    if (!workspace.onSecondClient) return { status: 'skipped', reason: 'no second mount' };
+    await runPrograms(job.onFirstClient, workspace.directory, limits);
+    return await workspace.onSecondClient(timed);
   } catch (error) {
     return { status: 'failed', reason: errorMessage(error) };
   }

@@ -15,6 +15,9 @@ export const JOB_IDS = [
   'read',
   'randread',
   'randwrite',
+  'ls2',
+  'diff2',
+  'rm2',
 ] as const;
 export type JobId = (typeof JOB_IDS)[number];
 
@@ -33,6 +36,8 @@ export interface Job {
   readonly after?: JobId;
   /** Run once, in the directory of the source tree, to make the job's input. */
   readonly prepare?: readonly CommandLine[];
+  /** Run before the job, and not timed. The job itself then runs on a second client, which has not seen these files. */
+  readonly onFirstClient?: readonly CommandLine[];
   /** What is timed; run in a directory of the file system under test. */
   readonly commands: readonly CommandLine[];
 }
@@ -47,7 +52,7 @@ const GIT_SETTINGS = ['user.name=mount_perf', 'user.email=mount_perf@localhost',
 
 /** All jobs, in the order in which they run. `inputs` is a local directory that holds the source tree. */
 export function mountJobs(inputs: string, sizes: JobSizes): Job[] {
-  return [...treeJobs(inputs, sizes), ...gitJobs(inputs), ...smallWriteJobs(), ...largeFileJobs(sizes)];
+  return [...treeJobs(inputs, sizes), ...gitJobs(inputs), ...smallWriteJobs(), ...largeFileJobs(sizes), ...secondClientJobs(inputs)];
 }
 
 function treeJobs(inputs: string, { files }: JobSizes): Job[] {
@@ -67,6 +72,25 @@ function treeJobs(inputs: string, { files }: JobSizes): Job[] {
     { id: 'ls', name: 'ls -lR', after: 'tar', commands: [['ls', '-lR', TREE]] },
     { id: 'diff', name: 'diff -r', after: 'tar', commands: [['diff', '-r', join(inputs, TREE), TREE]] },
     { id: 'rm', name: 'rm -rf', after: 'tar', commands: [['rm', '-rf', TREE]] },
+  ];
+}
+
+/** Each has a tree of its own, whose leases the first client still holds. */
+function secondClientJobs(inputs: string): Job[] {
+  const job = (id: JobId, name: string, command: CommandLine): Job => ({
+    id,
+    name: `second client: ${name}`,
+    onFirstClient: [
+      ['cp', '-r', join(inputs, TREE), id],
+      ['sync', '.'],
+      ['sync', '--file-system', '.'],
+    ],
+    commands: [[...command, id]],
+  });
+  return [
+    job('ls2', 'ls -lR', ['ls', '-lR']),
+    job('diff2', 'diff -r', ['diff', '-r', join(inputs, TREE)]),
+    job('rm2', 'rm -r', ['rm', '-r']),
   ];
 }
 

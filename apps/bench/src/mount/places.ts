@@ -1,6 +1,6 @@
 import { spawn, spawnSync } from 'node:child_process';
 import { mkdir, mkdtemp, rm } from 'node:fs/promises';
-import { join } from 'node:path';
+import { basename, join } from 'node:path';
 
 import { daosInit } from '@daos/client';
 import { dfsContCreate } from '@daos/dfs';
@@ -14,6 +14,8 @@ export interface Workspace {
   /** Empty at first. */
   readonly directory: string;
   readonly dfusePid?: number | undefined;
+  /** Provides the same directory through another mount. */
+  readonly onSecondClient?: (<T>(work: (workspace: Workspace) => Promise<T>) => Promise<T>) | undefined;
 }
 
 /** A file system under test. */
@@ -23,25 +25,32 @@ export interface Place {
   use(work: (workspace: Workspace) => Promise<void>): Promise<void>;
 }
 
-/** A file system that is already mounted. Only a new subdirectory of `parent` is touched. */
-export function directoryPlace(name: string, parent: string): Place {
-  return { name, use: (work) => inTemporaryDirectory(parent, (directory) => work({ directory })) };
+/** A file system that is already mounted. Only a new subdirectory of `parent` is touched. `second`: `parent` in another mount. */
+export function directoryPlace(name: string, parent: string, second?: string): Place {
+  const workspaceAt = (directory: string): Workspace => ({
+    directory,
+    onSecondClient: second === undefined ? undefined : (work) => work({ directory: join(second, basename(directory)) }),
+  });
+  return { name, use: (work) => inTemporaryDirectory(parent, (directory) => work(workspaceAt(directory))) };
 }
 
 /**
  * A dfuse mount. Each use has a new system under `parent`, so that no background work, such as aggregation, is charged to the next place.
  * The system has as many engines as the redundancy factor needs.
  */
-export function dfusePlace(flags: readonly string[], parent: string, rdFac: number): Place {
+export function dfusePlace(flags: readonly string[], parent: string, rdFac: number, targets?: number): Place {
   return {
     name: ['dfuse', ...flags].join(' '),
     use: (work) =>
       inTemporaryDirectory(parent, async (root) => {
-        const system = new LocalSystem({ dir: join(root, 'system'), engines: rdFac + 1 });
+        const system = new LocalSystem({ dir: join(root, 'system'), engines: rdFac + 1, targets });
         await system.start();
         try {
           await createContainer(system, rdFac);
-          await whileMounted(system, { directory: join(root, 'mount'), container: CONTAINER, flags }, work);
+          let mounts = 0;
+          const onNewMount = <T>(use: (workspace: Workspace) => Promise<T>): Promise<T> =>
+            whileMounted(system, { directory: join(root, `mount${++mounts}`), container: CONTAINER, flags }, use);
+          await onNewMount((first) => work({ ...first, onSecondClient: onNewMount }));
         } finally {
           await system.stop();
         }
@@ -76,11 +85,11 @@ interface MountSettings {
   readonly env?: NodeJS.ProcessEnv;
 }
 
-export async function whileMounted(
+export async function whileMounted<T>(
   system: LocalSystem,
   { directory, container, flags = [], env: added }: MountSettings,
-  work: (workspace: Workspace) => Promise<void>,
-): Promise<void> {
+  work: (workspace: Workspace) => Promise<T>,
+): Promise<T> {
   await mkdir(directory);
   const [program, ...args] = system.program('dfuse', 'dfuse', '--foreground', ...flags, directory, POOL_LABEL, container);
   const env = { ...process.env, ...added, DAOS_AGENT_DRPC_DIR: system.agentDir, DAOS_PARENT_WATCH: '1' };
@@ -95,13 +104,15 @@ export async function whileMounted(
   const ready = new Promise<'ready'>((resolve) => dfuse.stdout.once('data', () => resolve('ready')));
   const start = await orKill(Promise.race([ready, exited]), MOUNT_TIMEOUT_MS);
   if (start !== 'ready') throw new Error(`dfuse ended with ${start} before it had mounted`);
+  let result: T;
   try {
-    await work({ directory, dfusePid: dfuse.pid });
+    result = await work({ directory, dfusePid: dfuse.pid });
   } finally {
     dfuse.kill('SIGTERM');
     if ((await orKill(exited, UNMOUNT_TIMEOUT_MS)) !== 0) removeStaleMount(directory);
   }
   if (dfuse.exitCode !== 0) throw new Error(`dfuse ended with ${await exited}`);
+  return result;
 }
 
 function removeStaleMount(directory: string): void {

@@ -22,7 +22,7 @@ export interface ServerKind {
   readonly program?: string;
   /** Whether an acknowledged PUT survives a power failure. */
   readonly flushes: string;
-  start(dir: string): Promise<RunningServer>;
+  start(dir: string, targets: number): Promise<RunningServer>;
 }
 
 export const SERVERS: Readonly<Record<string, ServerKind>> = {
@@ -35,8 +35,8 @@ export function isInstalled({ program }: ServerKind): boolean {
   return program === undefined || (process.env['PATH'] ?? '').split(':').some((directory) => existsSync(join(directory, program)));
 }
 
-async function startDaos(dir: string): Promise<RunningServer> {
-  const system = new LocalSystem({ dir, size: POOL_BYTES });
+async function startDaos(dir: string, targets: number): Promise<RunningServer> {
+  const system = new LocalSystem({ dir, targets, size: POOL_BYTES });
   try {
     await system.start();
     const gateway = await LocalGateway.start(system, 0);
