@@ -8,6 +8,7 @@ import { KernelCoherence } from './cache/kernel_coherence.js';
 import { KernelPages } from './cache/kernel_pages.js';
 import { Loader } from './cache/loader.js';
 import { Node, type Holder } from './cache/node.js';
+import { WalkAhead } from './cache/walk_ahead.js';
 import { Change } from './journal/change.js';
 import { BUFFERED_BYTES_MAX, Journal } from './journal/journal.js';
 import { Streams } from './journal/streams.js';
@@ -33,6 +34,7 @@ export class Context {
   readonly pages = new KernelPages(this);
   readonly journal = new Journal(this);
   readonly streams = new Streams(this);
+  readonly ahead = new WalkAhead(this);
 
   constructor(readonly options: VfsOptions) {
     this.store = options.store;

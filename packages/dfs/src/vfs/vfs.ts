@@ -47,7 +47,9 @@ export class Vfs {
 
   lookup(parent: NodeId, name: Buffer): Maybe<Entry | Absent> {
     checkName(name, 'lookup');
-    return this.context.read('lookup', (view) => this.find(view, this.node(parent), name)());
+    return andThen(this.visit('lookup', parent, name), () =>
+      this.context.read('lookup', (view) => this.find(view, this.node(parent), name)()),
+    );
   }
 
   /** As `lookup` for many names, with one RPC per target. An entry that cannot be read is undefined. */
@@ -141,10 +143,12 @@ export class Vfs {
   /** `unlink`, or with `isDirectory` `rmdir`. */
   remove(parent: NodeId, name: Buffer, isDirectory: boolean): Maybe<void> {
     checkName(name, 'remove');
-    return this.change('UNLINK', isDirectory ? 'rmdir' : 'unlink', (view, change) => {
-      new Names(this.context, view, change).remove({ parent: this.node(parent), name }, isDirectory);
-      return () => undefined;
-    });
+    return andThen(this.visit('remove', parent, name), () =>
+      this.change('UNLINK', isDirectory ? 'rmdir' : 'unlink', (view, change) => {
+        new Names(this.context, view, change).remove({ parent: this.node(parent), name }, isDirectory);
+        return () => undefined;
+      }),
+    );
   }
 
   rename(parent: NodeId, name: Buffer, newParent: NodeId, newName: Buffer, mode: RenameMode = {}): Maybe<void> {
@@ -328,7 +332,7 @@ export class Vfs {
       await Promise.resolve(this.freeIfOrphan(node)).catch(() => undefined);
     }
     await journal.flushAll();
-    await this.removals.close();
+    await Promise.all([this.removals.close(), this.context.ahead.close()]);
     cache.close();
     pages.close();
     return !journal.failure;
@@ -336,6 +340,11 @@ export class Vfs {
 
   private node(id: NodeId): Node {
     return this.context.cache.get(id);
+  }
+
+  private visit(kind: 'lookup' | 'remove', parent: NodeId, name: Buffer): Promise<void> | undefined {
+    const { ahead, cache } = this.context;
+    return ahead.visit(kind, cache.peek(parent)?.directory?.entries.get(keyOf(name))?.node);
   }
 
   private opened(node: Node, mode: OpenMode): VfsFile {

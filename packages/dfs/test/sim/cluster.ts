@@ -45,8 +45,7 @@ export class Target implements AdmissionHost {
     readonly process: Process,
     private readonly cluster: Cluster,
   ) {
-    // Few leases, so that some are recalled to make space.
-    this.table = new LeaseTable(process.clock, () => ++cluster.instances, undefined, 24);
+    this.table = new LeaseTable(process.clock, () => ++cluster.instances, undefined, cluster.leasesMax);
     this.startedMs = process.incarnation === 1 ? -Infinity : cluster.simulation.nowMs;
     new SimRpc<Work, Outcome>(process, (_, work) =>
       work(this).then(
@@ -86,7 +85,11 @@ export class Cluster {
   private shifts = [0];
   private readonly applied = new Map<string, unknown>();
 
-  constructor(readonly simulation: Simulation<Message>) {
+  constructor(
+    readonly simulation: Simulation<Message>,
+    /** Few, so that some are recalled to make space. */
+    readonly leasesMax = 24,
+  ) {
     this.processes = TARGETS.map((name, i) => simulation.process(name, (self) => (this.targets[i] = new Target(self, this))));
   }
 

@@ -123,6 +123,14 @@ export class ModelKernel implements KernelCache {
     return node;
   }
 
+  list(directory: NodeId): Promise<string[]> {
+    return this.locked(directory, async () => {
+      const names: string[] = [];
+      for await (const page of this.vfs.list(directory)) names.push(...page.map(({ name }) => name.toString()));
+      return names;
+    });
+  }
+
   /** A call that changes names. The kernel then forgets what it has of them. */
   changing<T>(parent: NodeId, name: string, change: (name: Buffer) => T | Promise<T>): Promise<T> {
     return this.locked(parent, async () => {

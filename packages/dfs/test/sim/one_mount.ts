@@ -13,7 +13,7 @@ import { SimStore } from './sim_store.js';
 
 export class OneMount {
   readonly simulation = new Simulation<Message>({ seed: 1, copyMessage: (message) => message });
-  readonly cluster = new Cluster(this.simulation);
+  readonly cluster = new Cluster(this.simulation, 2000);
   readonly process: Process = this.simulation.process('mount', () => undefined);
   readonly store = new SimStore(this.process, this.cluster);
   readonly kernel: ModelKernel;

@@ -1,6 +1,7 @@
 // The simulation has to notice when one of the mechanisms that it checks is taken out.
 import { runSeeds } from '@daos/simulation';
 
+import { ChunkCache } from '../../src/vfs/cache/chunk_cache.js';
 import { KernelCoherence } from '../../src/vfs/cache/kernel_coherence.js';
 import { KernelPages } from '../../src/vfs/cache/kernel_pages.js';
 import { Node } from '../../src/vfs/cache/node.js';
@@ -33,6 +34,15 @@ const PLANTS: Record<string, Plant> = {
     'tell',
     (original, told, ms, leasedMs) => original(told, ms, told instanceof Node ? 9999 : leasedMs),
     /lineariz|stat shows/,
+  ],
+  'a file that was read ahead outlives its lease': [
+    ChunkCache,
+    'fileOf',
+    (original, node) => {
+      const { id, dataFloor, lease } = node as Node;
+      return original({ id, dataFloor, lease: { level: lease?.level, links: lease?.links, heldSince: 0 } });
+    },
+    /lineariz|an open file shows|shows what is stored/,
   ],
   // They are kept until there is space, and other clients do not see them meanwhile.
   'changes are buffered without granted space': [View, 'hasSpace', () => true, /an open file shows|stat shows/],

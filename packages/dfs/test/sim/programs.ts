@@ -173,6 +173,13 @@ export function sharedStep(world: World, process: Process, kernel: ModelKernel):
     // Programs that open the file at about the same time.
     (used) => Promise.all([0, 0.01, 2].map((delayMs) => unlessRefused(read(used, delayMs)))).then(() => undefined),
     (used) => checkSize(world, kernel, used),
+    // A walk that stops short of `value`, which is read ahead and stays in the cache for a later step.
+    async (used) => {
+      await kernel.list(ROOT_ID);
+      for (const name of ['overtaken', 'log']) {
+        await withFile(used, name, false, (handle) => kernel.invalidatePages(handle.node).then(() => kernel.read(handle)));
+      }
+    },
   ];
   return kernel.program(steps[random.below(steps.length)] as (typeof steps)[number]);
 }
@@ -216,6 +223,7 @@ export function treeProgram(world: World, process: Process, kernel: ModelKernel)
       () => inDirectory((parent, name) => vfs.remove(parent, name, true)),
       () => inDirectory((parent, name) => vfs.remove(parent, name, false)),
       async () => (cwd = await anyDirectory()),
+      async () => walk(kernel, used, await anyDirectory(), random.below(4) ? 'read' : 'remove'),
       async () => handles.push(await kernel.open(await anyNode(), true)),
       () =>
         anyNode().then((node) => inDirectory(async (parent, name) => kernel.told(used, parent, '/', await vfs.link(node, parent, name)))),
@@ -235,6 +243,28 @@ export function treeProgram(world: World, process: Process, kernel: ModelKernel)
     });
     for (const handle of handles) await kernel.close(handle).catch(() => undefined);
   });
+}
+
+/** As `ls -lR`, `diff -r` or `rm -r`. Returns the size or content of each file. Concurrent renames could make it endless without `depth`. */
+export async function walk(
+  kernel: ModelKernel,
+  used: Set<NodeId>,
+  directory: NodeId,
+  job: 'stat' | 'read' | 'remove',
+  depth = 4,
+): Promise<string[]> {
+  const found: string[] = [];
+  for (const name of depth > 0 ? await kernel.list(directory) : []) {
+    const node = await kernel.find(used, directory, name);
+    const { isDirectory: descends } = kernel.vfs.identify(node);
+    if (descends) found.push(...(await walk(kernel, used, node, job, depth - 1)));
+    else if (job === 'read') {
+      const handle = await kernel.open(node, false);
+      found.push(String(await kernel.read(handle).finally(() => kernel.close(handle))));
+    } else found.push(String(await kernel.size(node)));
+    if (job === 'remove') await kernel.changing(directory, name, (bytes) => kernel.vfs.remove(directory, bytes, descends));
+  }
+  return found;
 }
 
 /** Changes a directory of its own. After every commit, the store must have what the directory held after one of its calls, in order. */

@@ -7,6 +7,8 @@ const KEPT_BYTES_MAX = 16 << 20;
 const CHUNKS_MAX = 4096;
 /** A larger chunk would delay a small read by more than a second read costs. */
 const CHUNK_BYTES_MAX = 64 << 10;
+/** Files of up to `CHUNK_BYTES_MAX` that were read ahead: at most 16 MiB. */
+const FILES_MAX = 256;
 /** Chunks that may be fetched in a row without a hit. */
 const CREDIT_MAX = 256;
 /** A hit saves an RPC, which costs about as much as the unneeded bytes of this many chunks. */
@@ -37,6 +39,8 @@ interface Found {
 export class ChunkCache {
   private readonly chunkBytes: number;
   private readonly chunks: LruMap<string, Chunk>;
+  /** Whole files by node ID, until they are read to their end. They are valid as chunks are. */
+  private readonly files = new LruMap<number, Chunk>(FILES_MAX);
   /** The buffer of the chunk that was evicted last. */
   private spare: Buffer | undefined;
   private credit = CREDIT_MAX;
@@ -51,6 +55,12 @@ export class ChunkCache {
   /** Reads a range that lies within the file, whose size is known under its lease. Buffered changes of the range must have been stored. */
   async read(node: Node, into: Buffer, offset: bigint, size: bigint): Promise<Found> {
     const { chunkBytes, context } = this;
+    const file = this.fileOf(node);
+    const end = Number(offset) + into.length;
+    if (file && end <= file.length) {
+      if (end === file.length) this.files.delete(node.id);
+      return { length: file.buffer.copy(into, 0, Number(offset), end), hasHoles: false };
+    }
     const skip = chunkBytes > 0 ? Number(offset % BigInt(chunkBytes)) : 0;
     if (skip + into.length > chunkBytes || into.length === chunkBytes) return context.store.read(node.inode, into, offset);
     const start = offset - BigInt(skip);
@@ -73,6 +83,24 @@ export class ChunkCache {
     if (!hasHoles && this.isValid(node, at)) this.chunks.set(key, { buffer, length, at });
     else this.spare = buffer;
     return { length: length > skip ? buffer.copy(into, 0, skip, Math.min(length, skip + into.length)) : 0, hasHoles };
+  }
+
+  /** Whether `readAhead` would save a later read its RPC. */
+  lacksFile(node: Node): boolean {
+    return node.content.size > 0n && node.content.size <= CHUNK_BYTES_MAX && !this.fileOf(node);
+  }
+
+  /** Fetches all of a small file, whose size is known under its lease. */
+  async readAhead(node: Node): Promise<void> {
+    const { cache, store } = this.context;
+    const [buffer, at] = [Buffer.allocUnsafe(Number(node.content.size)), cache.tick()];
+    const { length, hasHoles } = await store.read(node.inode, buffer, 0n);
+    if (!hasHoles) this.files.set(node.id, { buffer, length, at });
+  }
+
+  private fileOf(node: Node): Chunk | undefined {
+    const file = this.files.peek(node.id);
+    return file && this.isValid(node, file.at) ? file : undefined;
   }
 
   private isValid(node: Node, at: number): boolean {

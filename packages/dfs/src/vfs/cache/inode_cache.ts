@@ -48,6 +48,10 @@ export class InodeCache {
     return this.byId.values();
   }
 
+  get isFull(): boolean {
+    return this.byId.size > this.nodesMax;
+  }
+
   tick(): number {
     return this.leases.tick();
   }
@@ -99,7 +103,7 @@ export class InodeCache {
     }
     this.byId.set(node.id, node);
     this.byOid.set(objectIdToKey(inode.oid), node);
-    if (this.byId.size > this.nodesMax) this.trimmer ??= this.options.clock.setTimer(TRIM_INTERVAL_MS, () => this.trim());
+    if (this.isFull) this.trimmer ??= this.options.clock.setTimer(TRIM_INTERVAL_MS, () => this.trim());
     return node;
   }
 

@@ -138,6 +138,8 @@ export class Node {
   /** Another client has changed the content since the attributes were last returned. */
   hasNewContent = false;
   reads: ActiveRead[] | undefined;
+  /** See `WalkAhead`. */
+  loadingAhead: Promise<void> | undefined;
   /** This client's session has died with locks on it, or as its owner. All I/O fails until it is closed. */
   isFenced = false;
   /** While it is open and may be written: a tick at which it had not been removed. See `Removals`. */

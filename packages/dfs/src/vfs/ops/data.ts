@@ -50,6 +50,7 @@ export class Data {
     const read: ActiveRead = { offset, end: offset + BigInt(into.length), isOvertaken: false };
     (node.reads ??= []).push(read);
     try {
+      if (offset === 0n && mode.fillsPages && !mode.isDirect) await this.context.ahead.visit('read', node);
       for (let reads = 1; ; reads++) {
         read.isOvertaken = false;
         const length = await this.readOnce(node, into, read, mode);

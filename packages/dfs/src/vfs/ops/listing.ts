@@ -9,6 +9,7 @@ import type { Listed } from '../types.js';
 
 /** The entries of a directory, in pages. Those that come or go meanwhile may or may not appear. */
 export async function* listDirectory(context: Context, directory: Node): AsyncGenerator<readonly Listed[]> {
+  await context.ahead.listing(directory);
   const cached = await context.read('readdir', (view) => {
     const holder = view.directory(directory);
     return directory.state === 'freed' ? [] : view.isComplete(holder) ? cachedEntries(holder) : undefined;
@@ -19,7 +20,11 @@ export async function* listDirectory(context: Context, directory: Node): AsyncGe
   }
   await context.journal.flush(directory);
   try {
-    yield* context.loader.list(directory.directory as Holder);
+    const holder = directory.directory as Holder;
+    for await (const page of context.loader.list(holder)) {
+      context.ahead.listed(holder);
+      yield page;
+    }
   } catch (error) {
     throw errorOfCall(error, 'readdir', directory.path);
   }
