@@ -37,7 +37,7 @@ async function declaredRpcs(): Promise<Rpc[]> {
     for (const name of readdirSync(join(WORKSPACE, top))) {
       const root = join(WORKSPACE, top, name);
       for (const file of readdirSync(join(root, 'src'), { recursive: true, encoding: 'utf8' })) {
-        if (!file.endsWith('.ts') || !/\bdefine\w*Rpc\(/.test(readFileSync(join(root, 'src', file), 'utf8'))) continue;
+        if (!file.endsWith('.ts') || !/\bdefine(\w*Rpc|Relay)\(/.test(readFileSync(join(root, 'src', file), 'utf8'))) continue;
         collect(await import(join(root, 'dist/src', file.replace(/ts$/, 'js'))), 2);
       }
     }

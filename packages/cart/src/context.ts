@@ -43,6 +43,8 @@ import {
   type RpcDef,
   type RpcHandler,
 } from './types.js';
+import { serveRelay } from './relay/relay_server.js';
+import type { Relay } from './relay/rpc.js';
 
 const log = getLogger('crt');
 const COMPLAINT_INTERVAL_MS = 60_000;
@@ -261,6 +263,11 @@ export class CartContext implements RpcCaller {
   handleCollective<Req, Rep>(rpc: RpcDef<Req, Rep>, handler: RpcHandler<Req, Rep>, ops: CorpcOps<Req, Rep> = {}): void {
     this.handle(rpc, handler);
     this.handlers.add(this.collectives.register(rpc, handler, ops));
+  }
+
+  /** Serves a relay for RPCs of this context, which is that of one of an engine's targets. All of them have to serve it. */
+  handleRelay(relay: Relay, targetCount: number): void {
+    serveRelay(this, this.handlers, relay, targetCount);
   }
 
   /**
