@@ -1,4 +1,5 @@
 import { defineRpc, f } from '@daos/cart';
+import { defineRelay } from '@daos/cart/internal';
 
 /** RPCs of the transaction module, numbered as in DAOS. Only engines call them. */
 const MODULE = 10;
@@ -49,3 +50,6 @@ export const DTX_CHECK = defineRpc({
   request: { ...place, version, tries: f.array(f.struct({ id: DTX_ID, epoch: f.u64 })) },
   reply: { standings: f.array(f.u32) },
 });
+
+/** Not in DAOS: the commits for several targets of an engine. It also takes index 129. */
+export const DTX_RELAY = defineRelay({ name: 'DTX_RELAY', module: MODULE, version: VERSION, index: 128, callers: 'servers' }, [DTX_COMMIT]);

@@ -3,7 +3,7 @@ import { dsContOnOpen } from '@daos/container/ds';
 import { tlsKey, TlsTag, type EngineModule, type TargetXstream, type Xstream } from '@daos/engine';
 import { checkServer, dsPoolChildLookup, POOL_CHILDREN, POOL_SYSTEM } from '@daos/pool/ds';
 
-import { DTX_ABORT, DTX_CHECK, DTX_COMMIT } from '../rpc.js';
+import { DTX_ABORT, DTX_CHECK, DTX_COMMIT, DTX_RELAY } from '../rpc.js';
 import { Dtx } from './dtx.js';
 import { DtxMetrics } from './metrics.js';
 import { startReports } from './report.js';
@@ -37,6 +37,7 @@ function startTarget(xs: Xstream, metrics: DtxMetrics): Dtx {
     await dtx.commit(place, ids);
     return { output: {} };
   });
+  xs.cart.handleRelay(DTX_RELAY, xs.engine.targetCount);
   xs.handle(DTX_ABORT, async (request) => {
     checkServer(DTX_ABORT.name, request);
     const { id, epoch, version, ...place } = request.input;

@@ -1,4 +1,5 @@
-import { targetTag, type RpcDef } from '@daos/cart';
+import { targetTag, type RpcCaller, type RpcDef } from '@daos/cart';
+import { RelayCaller } from '@daos/cart/internal';
 import { isDaosError, type Epoch } from '@daos/common';
 import { dsContIsUnclean, dsContShard } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
@@ -6,7 +7,7 @@ import { systemClock } from '@daos/gurt';
 import { dsPoolChildLookup, POOL_CHILDREN, type PoolChildren } from '@daos/pool/ds';
 import { vosDtxActive, DtxFlag, dtxIdEquals, type DtxId, type DtxStatus, type VosContainer } from '@daos/vos';
 
-import { DTX_ABORT, DTX_CHECK, DTX_COMMIT } from '../rpc.js';
+import { DTX_ABORT, DTX_CHECK, DTX_COMMIT, DTX_RELAY } from '../rpc.js';
 import type { DtxHost, DtxMember, DtxPeers, DtxPlace, DtxShard, DtxStanding, OpenDtx } from './host.js';
 import { participantsDecode, type DtxParticipant } from './participants.js';
 
@@ -75,7 +76,7 @@ export class TargetHost implements DtxHost {
   readonly clock = systemClock;
   readonly peers: DtxPeers = {
     commit: async (to, { pool, container }, ids) => {
-      await this.call(to, DTX_COMMIT, { pool, container, ids });
+      await this.call(to, DTX_COMMIT, { pool, container, ids }, to.rank === this.xs.engine.rank ? this.xs.cart : this.perEngine);
     },
     abort: async (to, place, tried) => {
       await this.call(to, DTX_ABORT, { ...place, ...tried, version: this.mapVersion(place) });
@@ -87,8 +88,11 @@ export class TargetHost implements DtxHost {
   };
 
   private children: PoolChildren | undefined;
+  private readonly perEngine: RpcCaller;
 
-  constructor(private readonly xs: Xstream) {}
+  constructor(private readonly xs: Xstream) {
+    this.perEngine = new RelayCaller(xs.cart, DTX_RELAY, { areIdempotent: true });
+  }
 
   now(): Epoch {
     return this.xs.hlc.get();
@@ -128,7 +132,12 @@ export class TargetHost implements DtxHost {
     });
   }
 
-  private async call<Req, Rep>({ rank, target }: DtxParticipant, rpc: RpcDef<Req, Rep>, input: Req): Promise<Rep> {
-    return (await this.xs.cart.call({ rank, tag: targetTag(target) }, rpc, input, { timeoutMs: PEER_TIMEOUT_MS })).output;
+  private async call<Req, Rep>(
+    { rank, target }: DtxParticipant,
+    rpc: RpcDef<Req, Rep>,
+    input: Req,
+    via: RpcCaller = this.xs.cart,
+  ): Promise<Rep> {
+    return (await via.call({ rank, tag: targetTag(target) }, rpc, input, { timeoutMs: PEER_TIMEOUT_MS })).output;
   }
 }

@@ -1,11 +1,12 @@
+import type { RpcCaller } from '@daos/cart';
 import { DaosError, IodType, QueryFlag, type Epoch, type Recx } from '@daos/common';
 
 import { BOUND_DKEY, FIRST_BOUND, FIRST_DKEY, encodeChunk } from '../bound.js';
 import { OBJ_BOUND_QUERY, OBJ_EC_QUERY, OBJ_QUERY_KEY, type ObjHead, type ObjQueried } from '../rpc.js';
-import { forEachBounded } from './bounded.js';
 import { queryCells } from './ec/query.js';
 import { dcObjDkeysFrom } from './list/ascending.js';
 import type { DcObject } from './object.js';
+import { askGroups } from './per_engine.js';
 import { callReading } from './read.js';
 import type { ReplicaRoute } from './replicas.js';
 import type { ObjOptions } from './retry.js';
@@ -93,12 +94,8 @@ async function queryGroups(
 ): Promise<ObjQueryResult> {
   if (groups.length === 1) return queryGroup(obj, groups[0] as number, flags, keys, options);
   const max = (flags & QueryFlag.MAX) !== 0;
-  let best: ObjQueryResult = { maxEpoch: 0n };
-  await forEachBounded(groups.length, async (i) => {
-    const found = await queryGroup(obj, groups[i] as number, flags, keys, options);
-    best = better(best, found, max);
-  });
-  return best;
+  const found = await askGroups(obj, groups, (group, via) => queryGroup(obj, group, flags, keys, options, via));
+  return found.reduce((best, one) => better(best, one, max), { maxEpoch: 0n });
 }
 
 /** As `dcObjQueryKey`, of one group and without checks of the arguments. */
@@ -108,6 +105,7 @@ export async function queryGroup(
   flags: number,
   keys: ObjQueryKeys,
   options: ObjOptions,
+  via?: RpcCaller,
 ): Promise<ObjQueryResult> {
   const { dkey, akey } = keys;
   const seen = (): TxRead[] => [querySeen(obj, group, flags, keys)];
@@ -117,7 +115,7 @@ export async function queryGroup(
     return queryCells(obj, erasure, group, flags, keys, options, async (route) => {
       const make = (head: ObjHead) => ({ head, dkey, akey, dataCells, cellRecords });
       const { output } = await callReading(
-        { obj, group, write: false, route, rpc: OBJ_EC_QUERY, flags: 0, apiFlags: flags, make, options },
+        { obj, group, write: false, route, rpc: OBJ_EC_QUERY, flags: 0, apiFlags: flags, make, options, via },
         seen,
       );
       return { found: output.found, ...resultOf(output) };
@@ -126,7 +124,7 @@ export async function queryGroup(
   const route = obj.readRoute(group, dkey);
   const make = (head: ObjHead) => ({ head, dkey, akey });
   const { output } = await callReading(
-    { obj, group, write: false, route, rpc: OBJ_QUERY_KEY, flags: 0, apiFlags: flags, make, options },
+    { obj, group, write: false, route, rpc: OBJ_QUERY_KEY, flags: 0, apiFlags: flags, make, options, via },
     seen,
   );
   return resultOf(output);

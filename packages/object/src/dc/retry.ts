@@ -1,4 +1,4 @@
-import type { CallResult, Endpoint, RpcDef } from '@daos/cart';
+import type { CallResult, Endpoint, RpcCaller, RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, pause, type Epoch, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { RequestMeter } from '@daos/pool/dc';
@@ -87,6 +87,8 @@ export interface ShardCall<Req, Rep> {
   readonly data?: readonly Uint8Array[] | undefined;
   readonly sink?: Uint8Array | undefined;
   readonly options: ObjOptions;
+  /** Sends the first attempt, in place of the client's context. */
+  readonly via?: RpcCaller | undefined;
   /** The request as the present layout of the object wants it; asked before each attempt. Without it the request is always the same. */
   readonly present?: () => ShardCall<Req, Rep>;
 }
@@ -255,7 +257,8 @@ class Attempts<Req, Rep extends ObjAnswer> {
     let unwatch: (() => void) | undefined;
     const onStart = route?.watch && ((cancel: (error: DaosError) => void) => void (unwatch = route.watch?.(cancel)));
     try {
-      const answer = cart.call(endpoint, call.rpc, call.make(head), { timeoutMs, data: call.data, sink: call.sink, signal, onStart });
+      const via = this.failures === 0 ? (call.via ?? cart) : cart;
+      const answer = via.call(endpoint, call.rpc, call.make(head), { timeoutMs, data: call.data, sink: call.sink, signal, onStart });
       return await (meter ? metered(meter, call, (head.flags & ObjFlag.RESEND) !== 0, answer) : answer);
     } finally {
       unwatch?.();

@@ -35,6 +35,7 @@ import {
   OBJ_UPDATE,
   type ObjCpdIn,
 } from '../rpc.js';
+import { OBJ_RELAY } from '../rpc/relay.js';
 import { OBJ_DUMP, OBJ_FETCH_LINKED, OBJ_MAX_EPOCHS } from '../rpc/small.js';
 import { startEncoding } from './ec/encode/start_encoding.js';
 import { servePicture } from './ec/picture.js';
@@ -126,6 +127,7 @@ export const objModule: EngineModule = {
       xs.provide(OBJ_TARGET, target);
       const { writes, metrics, sessions } = target;
       sessions.awaitEarlierSessions();
+      xs.cart.handleRelay(OBJ_RELAY, xs.engine.targetCount);
       startEncoding(target);
       startRepairs(target);
       dsContOnSnapshot(xs, async (snapshot) => {

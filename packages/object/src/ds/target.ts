@@ -1,4 +1,5 @@
 import type { RpcDef, RpcReply, RpcRequest } from '@daos/cart';
+import { RelayCaller } from '@daos/cart/internal';
 import { dsContHandleLookup, dsContReclaimFor, type DsContHandle } from '@daos/container/ds';
 import { DaosError, EPOCH_MAX, isDaosError, objectIdIsNil, objectIdToString, type Epoch, type UnitOid } from '@daos/common';
 import { TlsTag, tlsKey, type RequestClass, type Xstream } from '@daos/engine';
@@ -8,6 +9,7 @@ import { DtxHandle, type KeyFlavours } from '@daos/vos';
 
 import { keyFlavours } from '../key_flavours.js';
 import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead, type HeadIn } from '../rpc.js';
+import { OBJ_RELAY } from '../rpc/relay.js';
 import { Cancellations } from './faults/cancellations.js';
 import { WriteTrouble } from './faults/write_trouble.js';
 import { TargetLeases } from './lease/target_leases.js';
@@ -58,6 +60,8 @@ export class ObjTarget {
   readonly leases: TargetLeases;
   readonly sessions: TargetSessions;
   readonly space: SpaceWait;
+  /** For the prepare requests of a wide punch. */
+  readonly perEngine: RelayCaller;
   /** Log lines about corrupted data, by object: readers may meet it again and again. */
   readonly corruptions = new RateLimit(CORRUPTION_LOG_INTERVAL_MS);
   /** Called for the dkey of a fetch that has met a checksum error. */
@@ -78,6 +82,7 @@ export class ObjTarget {
       writesSettled: () => this.writes.settled(),
     });
     this.space = new SpaceWait({ now: () => xs.hlc.get(), reclaimFor: (pool, tier) => dsContReclaimFor(xs, pool, tier) });
+    this.perEngine = new RelayCaller(xs.cart, OBJ_RELAY, { areIdempotent: false });
     this.salvage = new Salvage(xs);
   }
 

@@ -1,4 +1,5 @@
 import { targetTag, type RpcDef, type RpcRequest, type RpcReply } from '@daos/cart';
+import { RELAYED_CALLS_MIN } from '@daos/cart/internal';
 import { DaosError, EPOCH_MAX, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 import type { DtxOrder, DtxParticipant, DtxPlace } from '@daos/dtx/ds';
 import { COSTLY_ASSERTS, assert } from '@daos/gurt';
@@ -171,7 +172,9 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
     const timeoutMs = Math.min(SEND_TIMEOUT_MS, request.timeLeftMs());
     const ordered = Object.assign({}, input, { head: orderedHead(input.head, to, order) });
     if (COSTLY_ASSERTS) assert(!hasConditions(ordered), 'only the leader evaluates conditions');
-    await target.xs.cart.call({ rank: to.rank, tag: targetTag(to.target) }, rpc, ordered, { timeoutMs, data });
+    const isWidePunch = (input.head.flags & ObjFlag.REMOVES) !== 0 && this.participants.length > RELAYED_CALLS_MIN;
+    const via = isWidePunch && !order.isResent && to.rank !== target.xs.engine.rank ? target.perEngine : target.xs.cart;
+    await via.call({ rank: to.rank, tag: targetTag(to.target) }, rpc, ordered, { timeoutMs, data });
   }
 }
 

@@ -1,4 +1,4 @@
-import { targetTag, type RpcDef } from '@daos/cart';
+import { targetTag, type RpcCaller, type RpcDef } from '@daos/cart';
 import { ComponentStatus, DaosError, Retry, isDaosError, objectIdClass, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import { systemClock } from '@daos/gurt';
@@ -21,6 +21,7 @@ import {
 } from '../../rpc.js';
 import { clientIdOf, requestHead } from '../head.js';
 import { DcObject } from '../object.js';
+import { perEngine } from '../per_engine.js';
 import { isReadable } from '../replicas.js';
 import { LeaseSession, type LeasePlace, type SessionTransport } from './lease_session.js';
 
@@ -92,7 +93,9 @@ class CartTransport implements SessionTransport {
 
   async acquire(target: number, request: Omit<SessionAcquire, 'akey'>, insists = false): Promise<readonly ShardAcquired[]> {
     const make = (head: ObjHead) => ({ head: insists ? { ...head, flags: ObjFlag.INSISTS } : head, akey: this.akey, ...request });
-    return (await this.call(target, OBJ_ACQUIRE, 0n, 0, make)).objects;
+    // A request for many objects is a batch already.
+    const via = request.objects.length === 1 ? perEngine(this.cont) : undefined;
+    return (await this.call(target, OBJ_ACQUIRE, 0n, 0, make, via)).objects;
   }
 
   async grant(target: number, wantedBytes: number, owedBytes: number): Promise<number> {
@@ -110,13 +113,14 @@ class CartTransport implements SessionTransport {
     dtiHlc: Epoch,
     waitMs: number,
     make: (head: ObjHead) => Req,
+    via: RpcCaller = this.cont.pool.system.cart,
   ): Promise<Rep> {
     const { cont } = this;
     const { pool } = cont;
     const { rank, target } = placeOf(id);
     const head = requestHead(cont, clientIdOf(cont), NO_OBJECT, this.mapVersion, { shard: 0, flags: 0, apiFlags: 0, dtiHlc });
     try {
-      const { output } = await pool.system.cart.call({ rank, tag: targetTag(target) }, rpc, make(head), {
+      const { output } = await via.call({ rank, tag: targetTag(target) }, rpc, make(head), {
         timeoutMs: waitMs + REPLY_TIMEOUT_MS,
       });
       if (output.mapVersion > pool.mapVersion) pool.noteMapVersion(output.mapVersion);

@@ -360,6 +360,7 @@ export class DcTx {
       make: (head) => call.make(head),
       data,
       sink,
+      via: call.via,
       tx,
       options: this.limited(call.options, this.readEpoch),
     };

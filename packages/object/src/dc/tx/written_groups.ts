@@ -1,7 +1,8 @@
+import type { RpcCaller } from '@daos/cart';
 import { isDaosError } from '@daos/common';
 
-import { forEachBounded } from '../bounded.js';
 import type { DcObject } from '../object.js';
+import { askGroups } from '../per_engine.js';
 import { queryGroup } from '../query.js';
 import type { ObjOptions } from '../retry.js';
 import type { DcTx } from './tx.js';
@@ -15,16 +16,15 @@ export async function writtenGroups(tx: DcTx, obj: DcObject, likely: number, opt
   const groups = Array.from({ length: obj.groupCount }, (_, group) => group);
   const blank = new Set<number>();
   const unknown = groups.filter((group) => group !== likely && !tx.modifiesAt(obj.solePlace(group)));
-  await forEachBounded(unknown.length, async (index) => {
-    const group = unknown[index] as number;
-    if (await isBlank(obj, group, limited)) blank.add(group);
+  await askGroups(obj, unknown, async (group, via) => {
+    if (await isBlank(obj, group, limited, via)) blank.add(group);
   });
   return groups.filter((group) => !blank.has(group));
 }
 
-async function isBlank(obj: DcObject, group: number, options: ObjOptions): Promise<boolean> {
+async function isBlank(obj: DcObject, group: number, options: ObjOptions, via: RpcCaller | undefined): Promise<boolean> {
   try {
-    return (await queryGroup(obj, group, 0, {}, options)).maxEpoch === 0n;
+    return (await queryGroup(obj, group, 0, {}, options, via)).maxEpoch === 0n;
   } catch (error) {
     if (options.signal?.aborted || isDaosError(error, 'TIMEDOUT')) throw error;
     // what cannot be read any more can still be removed
