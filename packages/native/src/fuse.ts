@@ -27,8 +27,11 @@ const REQUESTS_PER_TURN_MAX = 64;
 const QUEUED_REQUESTS_MAX = 4096;
 /** A smaller request is copied, a larger one keeps the buffer that it was read into. */
 const COPIED_BYTES_MAX = 32 * 1024;
-/** Buffers of this size are costly: the system fills their pages with zeros, and the collector runs after every few. */
-const SPARE_BUFFERS_MAX = 16;
+/**
+ * Buffers of this size are costly: the system fills their pages with zeros, and the collector runs after every few. This covers the 64
+ * requests of read-ahead that a mount has in flight, and some others.
+ */
+const SPARE_BUFFERS_MAX = 72;
 /** Of `COPIED_BYTES_MAX` each, for replies. */
 const SPARE_SMALL_BUFFERS_MAX = 64;
 

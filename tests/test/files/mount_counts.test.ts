@@ -115,4 +115,17 @@ const obstacle = mountObstacle();
     expect(reads).toBeLessThan(8 * DIRECTORIES);
     await expectLeastCost('ls -lR fresh/listed; ! test -e fresh/listed/tree/missing', { commits: 0, reads: 0 });
   });
+
+  it('for large reads land in buffers that are reused', async () => {
+    const preload = join(temp.work, 'count.cjs');
+    writeFileSync(
+      preload,
+      `const allocate = Buffer.allocUnsafeSlow;
+      Buffer.allocUnsafeSlow = (size) => (size >= 1 << 20 && require('fs').appendFileSync(__dirname + '/buffers', '.'), allocate(size));`,
+    );
+    mounts.push(await mountAt(temp, join(temp.work, 'counted'), ['tank', 'home'], { NODE_OPTIONS: `--require ${preload}` }));
+    await shell(`dd if=/dev/zero of=default/large bs=1M count=48 status=none
+      for i in $(seq 12); do dd if=counted/large iflag=nocache count=0; dd if=counted/large of=/dev/null bs=1M; done`);
+    expect(Number(await shell('stat -c %s buffers'))).toBeLessThanOrEqual(72);
+  });
 });

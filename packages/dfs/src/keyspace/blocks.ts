@@ -38,7 +38,8 @@ class Loan {
   recycle(block: Buffer): void {
     if (block.length < BLOCK_BYTES) return void (spareSmallBlocks.length < SPARE_SMALL_BLOCKS_MAX && spareSmallBlocks.push(block));
     [this.count, lentBlocks] = [this.count - 1, lentBlocks - 1];
-    if (spareBlocks.length < BUDGET_BLOCKS) spareBlocks.push(block);
+    // A block is allocated only when none is spare, so `LENT_BLOCKS_MAX` bounds both kinds together.
+    spareBlocks.push(block);
   }
 
   end(): void {
