@@ -18,6 +18,8 @@ export function isInstalled(program: string): boolean {
 
 /** Runs programs one after the other and discards their output. Throws, with its last error message, when one fails or times out. */
 export async function runPrograms(commands: readonly CommandLine[], cwd: string, limits: Limits): Promise<void> {
+  // After a failed spawn, its timeout would keep this process alive.
+  if (!existsSync(cwd)) throw new Error(`${cwd} does not exist; check that --second names the same directory in another mount`);
   for (const command of commands) await runProgram(command, cwd, limits);
 }
 
