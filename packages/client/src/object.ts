@@ -16,6 +16,7 @@ import {
   dcObjPunchDkey,
   dcObjPunchSmall,
   dcObjQueryKey,
+  dcObjRestoreBound,
   dcObjUpdate,
   dcObjRepair,
   dcObjVerify,
@@ -106,6 +107,10 @@ export class ClientObject implements DaosObject {
   lacks(): boolean {
     this.dc.check(false);
     return false;
+  }
+
+  async restoreBound(options?: OpOptions): Promise<boolean> {
+    return dcObjRestoreBound(this.dc, options);
   }
 
   async punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void> {

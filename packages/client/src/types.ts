@@ -180,8 +180,11 @@ export interface DaosObject extends AsyncDisposable {
    * `likelyDkey`, in a transaction: the object may well have no other one. Its other groups are asked first, and take no part if they were never
    * written. What others write there before the commit stays, as if they had written after it. `soleDkey`: the caller knows
    * that they were not.
+   * For a bounded array, the commit verifies either hint, and fails with DER_TX_RESTART once if it is wrong.
    */
   punch(tx: Tx | undefined, options?: OpOptions & { likelyDkey?: Key; soleDkey?: Key }): Promise<void>;
+  /** For a bounded array that has lost its first group: makes its size count the remaining chunks again. Returns whether there were any. */
+  restoreBound?(options?: OpOptions): Promise<boolean>;
   punchDkey(tx: Tx | undefined, dkey: Key, options?: OpOptions & { flags?: number }): Promise<void>;
   punchAkeys(tx: Tx | undefined, dkey: Key, akeys: readonly Key[], options?: OpOptions & { flags?: number }): Promise<void>;
   listDkeys(tx: Tx | undefined, options?: DkeyListOptions): Promise<ListPage<Uint8Array>>;

@@ -3,7 +3,15 @@ import { IodType, ObjectType, QueryFlag, objectClassByName, objectIdEncode, type
 import { BOUND_DKEY, BOUND_IOD, boundFor, decodeChunk, encodeChunk, isBounded, withBoundMark } from '../src/bound.js';
 import { fetchBound } from '../src/dc/bound/record.js';
 import { DcTx, dcObjFetch, dcObjListDkeys, dcObjOpen, dcObjPunch, dcObjPunchSmall, dcObjQueryKey } from '../src/dc/index.js';
-import { dcObjPunchDkey, dcObjUpdate, dcTxRun, type DcObject, type ObjOptions } from '../src/dc/index.js';
+import {
+  dcObjPunchDkey,
+  dcObjRestoreBound,
+  dcTxPunchGroup,
+  dcObjUpdate,
+  dcTxRun,
+  type DcObject,
+  type ObjOptions,
+} from '../src/dc/index.js';
 import { EcSystem } from './ec/ec_system.js';
 
 const IOD: Iod = { akey: Buffer.from('0'), type: IodType.ARRAY, size: 1, recxs: [{ idx: 0n, nr: 1n }] };
@@ -130,6 +138,14 @@ describe.each(['S12', 'RP_2G4', 'EC_2P1G1', 'EC_2P2G2'])('a bounded array of cla
     await expect(dcObjPunchDkey(obj, encodeChunk(0n))).rejects.toThrow('reserved');
     await expect(dcTxRun(obj.cont, (tx) => write(obj, 0n, { tx }))).rejects.toThrow('reserved');
   });
+});
+
+it('restores a bound that was lost with the first group', async () => {
+  const obj = create('S12');
+  await write(obj, 5n);
+  expect(await dcObjRestoreBound(obj)).toBe(false);
+  await dcTxRun(obj.cont, async (tx) => dcTxPunchGroup(tx, unaware(obj), encodeChunk(1n)));
+  expect([await lastChunk(obj), await dcObjRestoreBound(obj), await lastChunk(obj)]).toEqual([undefined, true, 5n]);
 });
 
 it.each(['RP_2G4', 'EC_2P1G2'])('keeps the bound of %s while each target of the first group is lost and rebuilt', async (className) => {

@@ -47,6 +47,9 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
       leaked.push(id);
       if (listLeaked) report(`leaked OID ${id}`);
     }
+    if (typeof action === 'object' && (await container.objOpen(oid, { mode: 'rw' }).restoreBound?.({ signal }))) {
+      report(`restored the size of OID ${id}, which has lost its first chunk`);
+    }
     if (isLeaked && action === 'remove') await container.objOpen(oid, { mode: 'rw' }).punch(undefined);
     else if (verify) {
       const difference = await differenceIn(container, oid, signal);

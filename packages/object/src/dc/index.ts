@@ -1,5 +1,6 @@
 export { withBoundMark } from '../bound.js';
 export { TX_OPS_MAX } from '../rpc.js';
+export { dcObjRestoreBound } from './bound/restore.js';
 export { forEachBounded } from './bounded.js';
 export {
   dcObjKeyToAnchor,

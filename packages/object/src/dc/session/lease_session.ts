@@ -260,8 +260,8 @@ export class LeaseSession {
 
   /**
    * Requests leases, with one RPC per target, and returns the state of each object where the targets could tell. Arrays that turn out to have
-   * a higher bound take a second round. With level `NONE` it only
-   * reads the states. It never rejects: a lease that could not be had stays as it was. `insists`: see `ObjFlag.INSISTS`.
+   * a higher bound take a second round. With level `NONE` it only reads the states. It never rejects: a lease that could not be had
+   * stays as it was. `insists`: see `ObjFlag.INSISTS`.
    */
   async acquire(leases: readonly ObjectLease[], level: LeaseLevel, insists = false): Promise<(ObjectState | undefined)[]> {
     this.followMap();
