@@ -14,6 +14,7 @@ const LIBRARIES = [
   'common',
   'client',
   'dfs',
+  'dfs/keyspace',
   'dfs/vfs',
   'engine',
   'mgmt/ds',
