@@ -9,6 +9,7 @@ import { Attributes } from './workloads/attributes.js';
 import { Counter } from './workloads/counter.js';
 import { Files } from './workloads/files.js';
 import { Filler } from './workloads/filler.js';
+import { Growth } from './workloads/growth.js';
 import { Lists } from './workloads/lists.js';
 import { Locks } from './workloads/locks.js';
 import { Overtaking } from './workloads/overtaking.js';
@@ -61,6 +62,7 @@ export class Clients {
       lists: [new Lists(simulation, 'objects', CLASSES)],
       privateObjects: [new PrivateObjects('objects', CLASSES)],
       files: settings.locks ? [files, new Locks(simulation, files.locksOf)] : [files],
+      growth: [new Growth(simulation, 'files', settings.durability)],
       counter: [new Counter('objects')],
       attributes: [new Attributes(simulation)],
       overtaking: [new Overtaking('objects')],

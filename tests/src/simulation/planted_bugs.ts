@@ -6,6 +6,8 @@ export interface SourceChange {
   readonly to: string;
 }
 
+const RAISE = 'while (!attempts.isWithinBound()) await attempts.raiseBound();';
+
 /** Each undoes a guarantee, and the simulation has to notice. */
 export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
   /** A target serves without a lease. */
@@ -14,6 +16,12 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
   decision: { file: 'dtx/dist/src/ds/resync/decider.js', from: 'needsAll && ', to: 'false && ' },
   /** A write that has failed is not cancelled. */
   cancellation: { file: 'object/dist/src/dc/retry.js', from: 'if (given.write) writeFailed(', to: 'if (false) writeFailed(' },
+  /** The bound of a file is raised after the write. */
+  bound: {
+    file: 'object/dist/src/dc/retry.js',
+    from: `${RAISE}\n      try {\n        return await attempts.next();`,
+    to: `try { const result = await attempts.next(); ${RAISE} return result;`,
+  },
   /** Reports of broken links are ignored. */
   reports: { file: 'pool/dist/src/ds/faults/failure_watch.js', from: 'links: this.lastingLinks(reports, nowMs)', to: 'links: []' },
   /** Storage that has gone back in time is trusted. */

@@ -6,7 +6,7 @@ const THEMES = { ioErrors: 0.12, deadDisk: 0.08, fullPool: 0.12, minutes: 0.01, 
 /** Quick to fill. */
 const SMALL_DATA_BYTES = 4 * MIB;
 
-const WORKLOADS = ['lists', 'privateObjects', 'files', 'counter', 'attributes', 'overtaking', 'plainLists', 'pairs'] as const;
+const WORKLOADS = ['lists', 'privateObjects', 'files', 'counter', 'attributes', 'overtaking', 'plainLists', 'pairs', 'growth'] as const;
 
 export type Theme = keyof typeof THEMES;
 export type WorkloadName = (typeof WORKLOADS)[number];

@@ -19,8 +19,8 @@ import { pick, stamp, stampOf, type Client, type Step, type Workload } from './w
 const FILE_BYTES = 3000;
 const FILE = { mode: 0o100644, umask: 0, uid: 0, gid: 0 };
 const done = (): Promise<void> => Promise.resolve();
-const NO_KERNEL: KernelCache = { expireName: done, invalidateAttributes: done, invalidatePages: done, prune: done };
-const NO_TIMES: CacheTimes = { attributesMs: 0, nameMs: 0, directoryNameMs: 0, absentMs: 0, keepsData: false, trustsNames: false };
+export const NO_KERNEL: KernelCache = { expireName: done, invalidateAttributes: done, invalidatePages: done, prune: done };
+export const NO_TIMES: CacheTimes = { attributesMs: 0, nameMs: 0, directoryNameMs: 0, absentMs: 0, keepsData: false, trustsNames: false };
 
 /** Mounts without a kernel. Each client overwrites a file that all read, and renames another, which therefore has exactly one name. */
 export class Files implements Workload {
@@ -96,7 +96,7 @@ export class Files implements Workload {
 }
 
 /** A file that does not exist yet counts as 0. */
-async function withFile(vfs: Vfs, name: string, writes: boolean, use: (file: VfsFile) => Promise<number>): Promise<number> {
+export async function withFile(vfs: Vfs, name: string, writes: boolean, use: (file: VfsFile) => Promise<number>): Promise<number> {
   const { node } = await vfs.lookup(ROOT_ID, Buffer.from(name));
   if (node === undefined) return 0;
   try {
