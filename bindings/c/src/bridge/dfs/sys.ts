@@ -13,10 +13,10 @@ import {
   getXattr,
   listXattrs,
   removeXattr,
-  returnStat,
   returnTarget,
   setAttributes,
   setXattr,
+  statBytes,
   type SizedBuffer,
 } from './attributes.js';
 import { ENTRY_HANDLERS } from './entry.js';
@@ -47,7 +47,11 @@ export const SYS_HANDLERS: Handlers<typeof DFS_SYS> = {
   dfs_sys_chmod: ({ dfs, path, mode }) => dfs.dfs.chmod(withoutPrefix(dfs, path), mode),
   dfs_sys_chown: (args) => at(args, (handle) => changeOwner(handle, args)),
   dfs_sys_utimens: (args) => at(args, (handle) => handle.changeAttributes(args.times)),
-  dfs_sys_stat: (args) => at(args, (handle) => returnStat(handle, args.stbuf)),
+  async dfs_sys_stat({ dfs, path, flags, stbuf }) {
+    const inside = withoutPrefix(dfs, path);
+    const stat = await (flags & O_NOFOLLOW ? dfs.dfs.lstat(inside) : dfs.dfs.stat(inside));
+    if (!stbuf.isNull) stbuf.write(statBytes(stat));
+  },
   dfs_sys_getxattr: (args) => at(args, (handle) => getXattr(handle, args).then(() => requireRoom(args))),
   dfs_sys_listxattr: (args) => at(args, (handle) => listXattrs(handle, args).then(() => requireRoom(args))),
   dfs_sys_setxattr: (args) => at(args, (handle) => setXattr(handle, args.name, args.value, args.xattr_flags)),
