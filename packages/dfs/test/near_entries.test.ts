@@ -1,11 +1,12 @@
 import { integerKey, type Container, type DaosObject, type ObjectCreateOptions } from '@daos/client';
 import { generateOid, objectClassByName, poolMapBuild, type ObjectId } from '@daos/common';
-import { DcObject, NearIds } from '@daos/object/dc';
+import { DcObject, NearIds, withBoundMark } from '@daos/object/dc';
 
 import { FileSystem } from '../src/file_system.js';
 import type { Superblock } from '../src/layout.js';
 
 const FIRST_CHUNK = integerKey(1n);
+const UUID = '01234567-89ab-4def-8123-456712345778';
 const SMALL = { bytes: 4000 };
 
 /** The placement of a pool, without its servers. */
@@ -21,7 +22,14 @@ class Pool {
     private readonly redundancyFactor = 0,
   ) {
     const map = poolMapBuild({ ranks: Array.from({ length: ranks }, (_, rank) => rank), targetsPerRank });
-    this.cont = { pool: { map, system: {} }, redundancyFactor, redundancyLevel: 1, objectVersion: 2 } as DcObject['cont'];
+    this.cont = {
+      uuid: UUID,
+      cellRecords: 4096,
+      pool: { map, system: {} },
+      redundancyFactor,
+      redundancyLevel: 1,
+      objectVersion: 2,
+    } as DcObject['cont'];
   }
 
   client(): FileSystem {
@@ -31,8 +39,8 @@ class Pool {
       return Promise.resolve({ items: Array(Math.min(limit, this.entries)) });
     };
     const container = {
-      allocOids: () => Promise.resolve(++this.lo),
-      nearIds: () => new NearIds(cont, FIRST_CHUNK),
+      allocFileOids: () => Promise.resolve(withBoundMark(UUID, ++this.lo)),
+      nearIds: () => new NearIds(cont),
       objOpen: () => ({ listDkeys }),
       generateOid: (user: ObjectId, type: number, create: ObjectCreateOptions) => {
         const classId = objectClassByName(String(create.class))?.id ?? 0;
@@ -78,22 +86,24 @@ describe('the first chunk of a new file', () => {
   it.each([
     [0, 'SX'],
     [1, 'RP_2GX'],
-  ])('is on the leader of its entry among 256 targets, once the client has spare IDs: rd_fac %d', async (factor, className) => {
-    const pool = new Pool(32, 8, factor);
+    [1, 'EC_2P1GX'],
+  ])('is on the leader of its entry among 1,024 targets: rd_fac %d, %s', async (factor, className) => {
+    const pool = new Pool(64, 16, factor);
     const fs = pool.client();
-    const files = await pool.create(fs, 300, { ...SMALL, className });
-    for (let i = 0; i < 20; i++) files.push(...(await pool.create(fs, 5, { ...SMALL, className })));
-    expect(files.slice(-100).filter(({ isOnLeader }) => isOnLeader).length).toBeGreaterThan(80);
+    const files = [];
+    for (let i = 0; i < 50; i++) files.push(...(await pool.create(fs, 10, { ...SMALL, className })));
+    expect(files.filter(({ isOnLeader }) => isOnLeader).length).toBeGreaterThan(480);
     expect(new Set(files.map(({ oid }) => oid.hi)).size).toBe(files.length);
   });
 
-  it('is searched for among fewer IDs where each costs more', async () => {
-    const pool = new Pool(128, 8);
+  it('is searched for among at most 96 IDs on average, however large its pool and directory', async () => {
+    const pool = new Pool(128, 16);
     const fs = pool.client();
     const [oid, first] = [await newDirectory(fs), await fs.newOid({ objectClass: 0 }, { isFile: true })];
+    const ids = new NearIds(pool.cont);
     let hi = 0n;
-    new NearIds(pool.cont, FIRST_CHUNK).choose(first, { oid, dkey: Buffer.from('f') }, () => ({ hi: ++hi, lo: first.lo }));
-    expect([1n, 2n]).toContain(hi);
+    for (let i = 0; i < 500; i++) ids.choose(first, { oid, dkey: Buffer.from('f') }, () => ({ hi: ++hi, lo: first.lo }));
+    expect(hi).toBeLessThanOrEqual(32_768 + 500 * 96);
   });
 
   it.each([[{ bytes: 100_000 }], [{ className: 'S1' }], [{ className: 'S4' }]])('is anywhere if it may fill a target: %j', async (kind) => {

@@ -1,5 +1,16 @@
 // The stored format of bounded arrays; see docs/bounds.md.
-import { DaosError, IodType, ObjectType, objectClassById, objectIdClassId, objectIdType } from '@daos/common';
+import {
+  DaosError,
+  GROUPS_MAX,
+  GROUP_SIZE_MAX,
+  IodType,
+  ObjectType,
+  dkeyToGroup,
+  objectClassById,
+  objectIdClassId,
+  objectIdType,
+  type ObjectClass,
+} from '@daos/common';
 import type { Iod, ObjectId, Uuid } from '@daos/common';
 
 import { PRIVATE_AKEY } from './rpc.js';
@@ -23,11 +34,30 @@ export function withBoundMark(container: Uuid, lo: bigint): bigint {
   return (lo & MARK_MASK) === 0n ? lo | markOf(container) : lo;
 }
 
+/** The number and size of its groups do not depend on the pool map. */
+export function hasFixedShape({ groupCount, groupSize }: ObjectClass): boolean {
+  return groupCount !== GROUPS_MAX && groupSize !== GROUP_SIZE_MAX;
+}
+
 /** Whether an object keeps a bound. One that a single replica holds entirely needs none. */
 export function isBounded(container: Uuid, oid: ObjectId): boolean {
   if (oid.lo < MARK_BIT || objectIdType(oid) !== ObjectType.ARRAY_BYTE || (oid.lo & MARK_MASK) !== markOf(container)) return false;
   const found = objectClassById(objectIdClassId(oid));
-  return found !== undefined && (found.groupCount > 1 || found.kind === 'ec');
+  return found !== undefined && hasFixedShape(found) && (found.groupCount > 1 || found.kind === 'ec');
+}
+
+/**
+ * Placing a group places all groups before it. An array with more groups than this therefore exchanges the group of its first chunk
+ * with group 0. Narrower ones keep DAOS's order, so that older clients can read them.
+ */
+export const PLAIN_GROUPS_MAX = 16;
+
+/** The group that holds a dkey of a bounded array. */
+export function boundedGroupOf(dkey: Uint8Array, groupCount: number): number {
+  const first = dkeyToGroup(ObjectType.ARRAY_BYTE, FIRST_DKEY, groupCount);
+  const group = BOUND_DKEY.equals(dkey) ? first : dkeyToGroup(ObjectType.ARRAY_BYTE, dkey, groupCount);
+  if (groupCount <= PLAIN_GROUPS_MAX) return group;
+  return group === first ? 0 : group === 0 ? first : group;
 }
 
 /** The bound that the writer of a chunk sets. */

@@ -1,14 +1,26 @@
-import { GROUPS_MAX, GROUP_SIZE_MAX, dkeyToGroup, objectClassById, objectIdClassId, objectIdType } from '@daos/common';
-import type { ObjectId, Uuid } from '@daos/common';
+import { ObjectType, dkeyToEcStart, objectClassById, objectIdClassId, type ObjectId, type Uuid } from '@daos/common';
 
-import { FIRST_DKEY, isBounded } from './bound.js';
+import { FIRST_DKEY, boundedGroupOf, hasFixedShape, isBounded } from './bound.js';
 
-/** The group of which each shard holds all of an object while that is small, and knows so. Undefined when the object has none. */
-export function soleGroupOf(container: Uuid, oid: ObjectId): number | undefined {
+/** The group that holds all of an object while that is small. */
+export interface SoleGroup {
+  readonly group: number;
+  /** Those that hold all of it each, and know so: the replicas, or the parity shards with their copies. */
+  readonly shards: readonly number[];
+}
+
+/** Undefined when the object has none. */
+export function soleGroupOf(container: Uuid, oid: ObjectId): SoleGroup | undefined {
   const found = objectClassById(objectIdClassId(oid));
-  if (!found || found.kind === 'ec' || found.groupCount === GROUPS_MAX || found.groupSize === GROUP_SIZE_MAX) return undefined;
-  if (found.groupCount === 1) return 0;
-  return isBounded(container, oid) ? dkeyToGroup(objectIdType(oid), FIRST_DKEY, found.groupCount) : undefined;
+  if (!found || !hasFixedShape(found)) return undefined;
+  const { kind, groupCount, groupSize, dataCells, parityCells } = found;
+  if ((groupCount > 1 || kind === 'ec') && !isBounded(container, oid)) return undefined;
+  const group = boundedGroupOf(FIRST_DKEY, groupCount);
+  const [start, count] =
+    kind === 'ec' ? [dkeyToEcStart(ObjectType.ARRAY_BYTE, FIRST_DKEY, groupSize) + dataCells, parityCells] : [0, groupSize];
+  const shards: number[] = [];
+  for (let i = 0; i < count; i++) shards.push(group * groupSize + ((start + i) % groupSize));
+  return { group, shards };
 }
 
 export const OID_BYTES = 16;

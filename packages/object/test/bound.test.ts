@@ -8,6 +8,7 @@ import {
   dcObjRestoreBound,
   dcTxPunchGroup,
   dcObjUpdate,
+  dcObjVerify,
   dcTxRun,
   type DcObject,
   type ObjOptions,
@@ -137,6 +138,35 @@ describe.each(['S12', 'RP_2G4', 'EC_2P1G1', 'EC_2P2G2'])('a bounded array of cla
     expect(await lastChunk(obj, {}, MAX | DKEY)).toBeUndefined();
     await expect(dcObjPunchDkey(obj, encodeChunk(0n))).rejects.toThrow('reserved');
     await expect(dcTxRun(obj.cont, (tx) => write(obj, 0n, { tx }))).rejects.toThrow('reserved');
+  });
+});
+
+describe.each(['S32', 'RP_2G32', 'EC_2P1G32'])('a bounded array of class %s', (className) => {
+  const CHUNKS = Array.from({ length: 100 }, (_, i) => BigInt(i + 1));
+  const byteOf = async (obj: DcObject, chunk: bigint) => (await dcObjFetch(obj, encodeChunk(chunk), [IOD]))[0]?.data[0];
+
+  it('exchanges groups 0 and 17, and places group 0 alone as the whole layout does', () => {
+    const obj = create(className);
+    const plain = CHUNKS.map((chunk) => unaware(obj).groupOf(encodeChunk(chunk)));
+    expect([plain[0], plain.includes(0)]).toEqual([17, true]);
+    expect(CHUNKS.map((chunk) => obj.groupOf(encodeChunk(chunk)))).toEqual(plain.map((group) => ({ 0: 17, 17: 0 })[group] ?? group));
+    expect(obj.placesOf(0)).toEqual(unaware(obj).placesOf(0));
+    expect(obj.layout).toEqual(unaware(obj).layout);
+  });
+
+  it('refuses an older client wherever that would miss a chunk', async () => {
+    const obj = create(className);
+    const moved = [1n, CHUNKS.find((chunk) => obj.groupOf(encodeChunk(chunk)) === 17) as bigint];
+    for (const chunk of moved) {
+      await write(obj, chunk);
+      expect([await byteOf(obj, chunk), await lastChunk(obj), await lastChunk(unaware(obj))]).toEqual([7, chunk, chunk]);
+      await expect(byteOf(unaware(obj), chunk)).rejects.toThrow('upgrade this client');
+      await expect(write(unaware(obj), chunk)).rejects.toThrow('upgrade this client');
+    }
+    await expect(dcTxRun(obj.cont, async (tx) => dcTxPunchGroup(tx, unaware(obj), encodeChunk(1n)))).rejects.toThrow('upgrade this client');
+    await dcObjVerify(obj);
+    await dcObjPunch(obj);
+    expect(await lastChunk(unaware(obj))).toBeUndefined();
   });
 });
 

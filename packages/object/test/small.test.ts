@@ -32,12 +32,17 @@ function newHolder(className: string): DcObject {
 }
 
 /** A new array, and a value that names it. */
-async function link(holder: DcObject, className: string, where: 'near' | 'apart' | 'unbounded', dkey = NAME): Promise<DcObject> {
+async function link(
+  holder: DcObject,
+  className: string,
+  where: 'near' | 'apart' | 'anywhere' | 'unbounded',
+  dkey = NAME,
+): Promise<DcObject> {
   const { cont } = holder;
   const { redundancy, groupCount } = objectClassByName(className) as ObjectClass;
   const draw = () => ({ hi: ++hi, lo: where === 'unbounded' ? 1n : withBoundMark(cont.uuid, 1n) });
   const first = objectIdEncode(draw(), ObjectType.ARRAY_BYTE, redundancy, groupCount);
-  const oid = where === 'apart' ? first : new NearIds(cont, FIRST_DKEY).choose(first, { oid: holder.oid, dkey }, draw);
+  const oid = where === 'apart' || where === 'anywhere' ? first : new NearIds(cont).choose(first, { oid: holder.oid, dkey }, draw);
   const array = dcObjOpen(cont, oid, { writable: true });
   const isNear = array.placesOf(array.groupOf(FIRST_DKEY)).some(({ rank }) => rank === holder.leaderOf(dkey).rank);
   if (where === 'apart' && isNear) return link(holder, className, where, dkey);
@@ -55,7 +60,9 @@ async function read(holder: DcObject, options: ObjOptions = { tx: new DcTx(holde
 
 describe.each([
   ['S1', 'S6'],
+  ['S1', 'S32'],
   ['RP_2G1', 'RP_2G2'],
+  ['RP_2G1', 'EC_2P1G2'],
 ])('a value in %s that names an array of %s', (holderClass, arrayClass) => {
   it.each([
     ['near', 1],
@@ -134,10 +141,27 @@ it('takes no answer about shards from a replica that stands in for their target'
   expect([undefined, [4n, 'text']]).toContainEqual(await read(holder));
 });
 
-it('leaves an erasure-coded array to the caller', async () => {
+it('does not take the copies of an erasure-coded array for its content once it has had a full stripe', async () => {
   const holder = newHolder('RP_2G1');
-  await write(await link(holder, 'EC_2P1G2', 'near'), 'text');
+  const array = await link(holder, 'EC_2P1G2', 'near');
+  await write(array, 'stale');
+  await write(array, 'x'.repeat(128));
+  await dcObjUpdate(array, FIRST_DKEY, [{ ...(extent(5n, 123)[0] as Iod), size: 0 }], [Buffer.alloc(0)]);
   expect([await read(holder), calls]).toEqual([undefined, [LINKED]]);
+  expect(await dcObjDump([{ obj: array }], { epoch: system.epoch })).toEqual([undefined]);
+});
+
+it('takes no answer from a data shard, and leaves an array whose parity shard is silent to the caller', async () => {
+  const holder = newHolder('RP_2G1');
+  for (let i = 0; i < 12; i++) {
+    await write(await link(holder, 'EC_2P1G2', 'anywhere'), 'y'.repeat(90));
+    expect(await read(holder)).toEqual([90n, 'y'.repeat(90)]);
+  }
+  const array = await link(holder, 'EC_2P1G2', 'apart');
+  await write(array, 'text');
+  await system.settled();
+  system.silent.add(array.leaderOf(FIRST_DKEY).rank);
+  expect(await read(holder)).toBeUndefined();
 });
 
 it('restarts a transaction when one of many dkeys that it has read in one request changes', async () => {

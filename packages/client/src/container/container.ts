@@ -33,7 +33,6 @@ import { ARRAY_AKEY } from '../array/array_cells.js';
 import { ClientArray } from '../array/array.js';
 import { ClientContainerMetadata } from './container_metadata.js';
 import type { Container, NamedObject, NamedOptions, ObjectIdTable, PropValue } from './container_types.js';
-import { integerKey } from '../keys.js';
 import { ClientKv } from '../kv.js';
 import { ContainerNames } from '../names.js';
 import { ClientObject } from '../object.js';
@@ -222,7 +221,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   }
 
   nearIds(): NearIds {
-    return new NearIds(this.dc, integerKey(1n));
+    return new NearIds(this.dc);
   }
 
   leaseSession(): LeaseSession {

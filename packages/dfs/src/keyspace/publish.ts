@@ -117,7 +117,7 @@ export class Publisher {
     for (const { entry } of tree) await change.unlink(entry.inode, 'any');
     walk.adds(parent.object, request.path.name);
     const isStaged = 'handOver' in content;
-    const oid = isStaged ? content.oid : await this.fs.newOid(parent.inode, { isFile: true, isSmall: true, name, bytes: content.length });
+    const oid = isStaged ? content.oid : await this.fs.newOid(parent.inode, { isFile: true, name, bytes: content.length });
     const made = entryFor(this.fs, parent, model ? replacing(model) : creationBy(request.user, S_IFREG | 0o666), oid);
     const inode = {
       ...made.inode,

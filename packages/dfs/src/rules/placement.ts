@@ -16,8 +16,6 @@ export interface ObjectKind {
   readonly isFile: boolean;
   /** The class that the caller has chosen. */
   readonly className?: string | undefined;
-  /** The file is complete, and fits into one chunk. */
-  readonly isSmall?: boolean;
   /** The name of its entry, if it is created with one. */
   readonly name?: Buffer | undefined;
   /** The size of a file that is created with its content. */
@@ -26,14 +24,11 @@ export interface ObjectKind {
   readonly chunkSize?: number | undefined;
 }
 
-/**
- * The first that is set of: the caller's class, the directory's, the container's, and the container's hint. Without any, a small file gets
- * one redundancy group, so that its size takes one RPC.
- */
+/** The first that is set of: the caller's class, the directory's, the container's, and the container's hint. */
 export function classOf(superblock: Superblock, parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectCreateOptions {
   const classId = parent.objectClass || (kind.isFile ? superblock.fileClass : superblock.directoryClass);
   if (kind.className || classId) return { class: kind.className || objectClassName(classId) };
-  return { hints: hintOf(superblock.hints, kind.isFile) || (kind.isSmall ? ClassHint.SHARDS_TINY : 0) };
+  return { hints: hintOf(superblock.hints, kind.isFile) };
 }
 
 /** The class hint in a text such as `file:single,dir:max`; 0 without one. */

@@ -1,4 +1,4 @@
-import type { ObjectId, PoolMap } from '@daos/common';
+import { objectIdClass, type ObjectId, type PoolMap } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import { poolPlacement, type ObjectLayout, type PlaceOptions, type Placement, type ShardPlace } from '@daos/placement';
 
@@ -16,6 +16,13 @@ export function computeLayout(map: PoolMap, oid: ObjectId, cont: DcCont): Object
 export function computeGroup(cont: DcCont, oid: ObjectId, group: number): readonly ShardPlace[] | undefined {
   const placement = placementOf(cont.pool.map);
   return placement.isChanging ? undefined : placement.placeGroup(oid, group, optionsOf(cont));
+}
+
+/** A layout whose `shards` end after group 0, for an object of a fixed shape. Undefined as `computeGroup`. */
+export function computeLayoutStart(cont: DcCont, oid: ObjectId): ObjectLayout | undefined {
+  const shards = computeGroup(cont, oid, 0);
+  const { groupCount, groupSize } = objectIdClass(oid);
+  return shards && { version: cont.pool.map.version, groupCount, groupSize, classGroupSize: groupSize, peers: 0, shards };
 }
 
 function placementOf(map: PoolMap): Placement {

@@ -63,7 +63,7 @@ class ModifyingCall<Req> implements ShardCall<Req, ObjAnswer> {
     this.data = modification.data;
     const { options, notAfter } = modification;
     this.flags =
-      (guard ? ObjFlag.KEEPS_BOUNDS : 0) |
+      (this.obj.isBounded ? ObjFlag.KEEPS_BOUNDS : 0) |
       (notAfter === undefined ? 0 : ObjFlag.NOT_AFTER) |
       (options.inSession ? ObjFlag.IN_SESSION | (options.sessionFlags ?? 0) : 0);
     this.options = notAfter === undefined ? options : { signal: options.signal, timeoutMs: options.timeoutMs, epoch: notAfter };

@@ -2,14 +2,17 @@ import { dkeyToGroup, objectIdClass, objectIdType, type ObjectId } from '@daos/c
 import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
 
+import { FIRST_DKEY } from '../bound.js';
+import { soleGroupOf } from '../sole_group.js';
 import { computeGroup } from './layout.js';
 import { DcObject } from './object.js';
 import { isReadable } from './replicas.js';
 
-/** Shards that one search may place, which bounds its CPU time in any pool. Placing a group places all groups before it. */
-const SEARCH_SHARDS_MAX = 1024;
-/** Where replicas can form more sets of targets than this, a search for one set rarely succeeds. */
-const TARGET_SETS_MAX = 128;
+/** Searches are paid for in shards placed. Each new array earns this many, which bounds its average CPU time in any pool. */
+const CREDIT_PER_ARRAY = 384;
+const CREDIT_MAX = 1 << 17;
+/** What an attempt costs besides its shards. */
+const ATTEMPT_COST = 3;
 /** Unused IDs that are kept per class, at 8 bytes each. */
 const SPARE_IDS_MAX = 1 << 16;
 const USER_BITS = 32;
@@ -21,8 +24,8 @@ export interface DkeyAddress {
 }
 
 /**
- * Chooses IDs of new objects so that one of their dkeys is stored with a dkey of another object: on the same targets, or in a large pool
- * with replicas at least on its leader. Placement is a hash, so IDs are tried. Those that lead elsewhere are kept for later searches,
+ * Chooses IDs of new arrays so that their first chunk is stored with a dkey of another object: on the same targets, or in a large pool
+ * with redundancy at least on its leader. Placement is a hash, so IDs are tried. Those that lead elsewhere are kept for later searches,
  * which then take one attempt on average.
  */
 export class NearIds {
@@ -31,12 +34,9 @@ export class NearIds {
   /** What the spares depend on. */
   private scope = '';
   private neighbour: DcObject | undefined;
+  private credit = CREDIT_MAX;
 
-  constructor(
-    private readonly cont: DcCont,
-    /** The dkey of the new objects. */
-    private readonly dkey: Uint8Array,
-  ) {}
+  constructor(private readonly cont: DcCont) {}
 
   /** The part of the pool's targets that have a shard of an object. */
   coverageOf(oid: ObjectId): number {
@@ -44,29 +44,30 @@ export class NearIds {
     return (groupCount * groupSize) / this.cont.pool.map.space(this.cont.redundancyLevel).targetCount;
   }
 
-  /**
-   * An unused ID like `first` that is near `wanted`; `first` itself if none is found. `draw` returns the user part of another unused ID.
-   * Erasure-coded objects are left to chance: no single target can serve or commit their data.
-   */
+  /** An unused ID like `first` that is near `wanted`; `first` itself if none is found. `draw` returns the user part of another unused ID. */
   choose(first: ObjectId, wanted: DkeyAddress, draw: () => ObjectId | undefined): ObjectId {
     const { kind, groupCount, groupSize } = objectIdClass(first);
     const neighbour = this.open(wanted.oid);
     const places = neighbour.placesOf(neighbour.groupOf(wanted.dkey));
-    if (kind === 'ec' || neighbour.erasure || !places.every(isReadable)) return first;
+    if (neighbour.erasure || !places.every(isReadable)) return first;
+    const sole = soleGroupOf(this.cont.uuid, first);
+    const group = sole?.group ?? dkeyToGroup(objectIdType(first), FIRST_DKEY, groupCount);
+    const member = (sole?.shards[0] ?? 0) % groupSize;
+    const cost = ATTEMPT_COST + (group + 1) * groupSize;
     const { length: targetCount } = this.cont.pool.map.targets;
     const sets = combinations(targetCount, groupSize);
-    const isExact = places.length === groupSize && sets <= TARGET_SETS_MAX;
+    const isExact = kind !== 'ec' && places.length === groupSize && sets * cost <= CREDIT_PER_ARRAY;
     const upper = first.hi - BigInt.asUintN(USER_BITS, first.hi);
     const idOf = (user: number): ObjectId => ({ hi: upper | BigInt(user), lo: first.lo });
     this.enter(first);
     const near = this.sparesAt(upper, isExact ? places : [neighbour.leaderOf(wanted.dkey)]);
-    const group = dkeyToGroup(objectIdType(first), this.dkey, groupCount);
-    for (let shards = 0; near.length === 0 && shards < SEARCH_SHARDS_MAX; shards += (group + 1) * groupSize) {
+    this.credit = Math.min(this.credit + CREDIT_PER_ARRAY, CREDIT_MAX);
+    for (; near.length === 0 && this.credit >= cost; this.credit -= cost) {
       const drawn = draw();
       if (drawn?.lo !== first.lo) break;
       const found = computeGroup(this.cont, idOf(Number(drawn.hi)), group);
       if (!found) break;
-      const spares = this.sparesAt(upper, isExact ? found : found.slice(0, 1));
+      const spares = this.sparesAt(upper, isExact ? found : found.slice(member, member + 1));
       if (spares.length < SPARE_IDS_MAX / (isExact ? sets : targetCount)) spares.push(Number(drawn.hi));
     }
     const user = near.pop();

@@ -17,13 +17,13 @@ import {
 import type { DcCont } from '@daos/container/dc';
 import { layoutGroup, type ShardPlace } from '@daos/placement';
 
-import { BOUND_DKEY, FIRST_BOUND, FIRST_DKEY, NO_BOUND, encodeChunk, isBounded } from '../bound.js';
+import { FIRST_BOUND, FIRST_DKEY, NO_BOUND, boundedGroupOf, encodeChunk, isBounded } from '../bound.js';
 import type { ObjHead } from '../rpc.js';
 import { LeaderRoute, ReadRoute, addressOf, leaderOf, type ReplicaSource } from './replicas.js';
 import { clientIdOf, requestHead, type HeadParts } from './head.js';
 import { livenessOf, watchLeader } from './hedge/liveness.js';
 import { Erasure } from './ec/erasure.js';
-import { computeLayout, type ObjectLayout } from './layout.js';
+import { computeLayout, computeLayoutStart, type ObjectLayout } from './layout.js';
 import type { ShardAddress, ShardTarget } from './retry.js';
 
 interface CachedLayout {
@@ -88,21 +88,27 @@ export class DcObject implements ShardTarget {
   }
 
   get layout(): ObjectLayout {
-    return this.current().layout;
+    return this.current(this.groupCount - 1).layout;
   }
 
   get mapVersion(): number {
-    return this.current().layout.version;
+    return this.cont.pool.map.version;
   }
 
   get groupCount(): number {
-    return this.current().layout.groupCount;
+    return this.isBounded ? this.objectClass.groupCount : this.current(0).layout.groupCount;
+  }
+
+  /** Places per group, with those that shards are moving to. */
+  get groupWidth(): number {
+    return this.current(0).layout.groupSize;
   }
 
   /** Group that holds a dkey. */
   groupOf(dkey: Uint8Array): number {
-    const { groupCount } = this.current().layout;
-    return groupCount === 1 ? 0 : dkeyToGroup(this.type, this.isBounded && BOUND_DKEY.equals(dkey) ? FIRST_DKEY : dkey, groupCount);
+    const { groupCount } = this;
+    if (groupCount === 1) return 0;
+    return this.isBounded ? boundedGroupOf(dkey, groupCount) : dkeyToGroup(this.type, dkey, groupCount);
   }
 
   /** The groups of an array's chunks up to a bound; by default all groups. */
@@ -123,7 +129,7 @@ export class DcObject implements ShardTarget {
    * pool map, while its only shard is being filled.
    */
   address(group: number): ShardAddress {
-    const { addresses, layout } = this.current();
+    const { addresses, layout } = this.current(group);
     const address = addresses[group];
     if (!address) throw new DaosError('INVAL', `object ${objectIdToString(this.oid)} has no group ${group}`);
     if (address.endpoint.rank < 0) {
@@ -152,19 +158,19 @@ export class DcObject implements ShardTarget {
 
   /** All places that hold a replica of a group, or are being filled with one. */
   placesOf(group: number): readonly ShardPlace[] {
-    return layoutGroup(this.layout, group);
+    return layoutGroup(this.current(group).layout, group);
   }
 
   /** The place of a group that has no other one; undefined where replicas, parity or a move take more. */
   solePlace(group: number): ShardPlace | undefined {
-    const { isPlain, layout } = this.current();
+    const { isPlain, layout } = this.current(group);
     const place = isPlain ? layout.shards[group] : undefined;
     return place && place.shard >= 0 && place.rank >= 0 && !place.reintegrating ? place : undefined;
   }
 
   /** A group without replicas has a second place, to which it moves. */
   isMoving(group: number): boolean {
-    const { groupSize, classGroupSize } = this.layout;
+    const { groupSize, classGroupSize } = this.current(group).layout;
     if (groupSize === classGroupSize) return false;
     const places = this.placesOf(group);
     return !places[0]?.reintegrating && places.filter(({ shard, rank }) => shard >= 0 && rank >= 0).length > 1;
@@ -227,13 +233,15 @@ export class DcObject implements ShardTarget {
     return { subject: this.subject, replicas: this.placesOf(group), silentRanks: known.silentRanks, hedge: known.hedge, isFresh };
   }
 
-  private current(): CachedLayout {
+  /** A layout that reaches at least to this group. */
+  private current(wanted: number): CachedLayout {
     const { cached } = this;
     const { map } = this.cont.pool;
-    if (cached?.map === map) return cached;
-    const layout = computeLayout(map, this.oid, this.cont);
+    if (cached?.map === map && wanted < cached.addresses.length) return cached;
+    const isFirstEnough = wanted === 0 && this.isBounded && this.groupOf(FIRST_DKEY) === 0;
+    const layout = (isFirstEnough ? computeLayoutStart(this.cont, this.oid) : undefined) ?? computeLayout(map, this.oid, this.cont);
     const addresses: ShardAddress[] = [];
-    for (let group = 0; group < layout.groupCount; group++) {
+    for (let group = 0; group * layout.groupSize < layout.shards.length; group++) {
       const shard = layout.shards[group * layout.groupSize];
       if (!shard) throw new DaosError('IO', `group ${group} of object ${objectIdToString(this.oid)} has no shard`);
       addresses.push(addressOf(shard));

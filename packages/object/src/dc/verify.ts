@@ -1,6 +1,7 @@
 import { DaosError, IodType, type Iod, type Recx } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
+import { BOUND_DKEY } from '../bound.js';
 import { isReadable } from './replicas.js';
 import { dcObjListAkeys, dcObjListDkeys, dcObjListRecxs, type ObjPage } from './list/enumerate.js';
 import { dcObjFetch } from './fetch.js';
@@ -85,6 +86,8 @@ class Comparison {
       if (!sameBytes(dkey, other)) throw this.differs('dkeys');
       await this.compareDkey(dkey);
     }
+    // Listings omit it.
+    if (this.a.isBounded) await this.compareDkey(BOUND_DKEY);
   }
 
   private async compareDkey(dkey: Uint8Array): Promise<void> {

@@ -1,9 +1,9 @@
 // What a target does for bounded arrays; see docs/bounds.md.
-import { DaosError, objectIdToString, type Epoch, type UnitOid } from '@daos/common';
+import { DaosError, objectIdClass, objectIdToString, type Epoch, type ObjectId, type UnitOid } from '@daos/common';
 import { andThen, type Maybe } from '@daos/gurt';
 import type { DtxHandle, VosObjects } from '@daos/vos';
 
-import { BOUND_DKEY, BOUND_IOD, FIRST_DKEY, decodeBound, isBounded } from '../bound.js';
+import { BOUND_BYTES, BOUND_DKEY, BOUND_IOD, FIRST_DKEY, PLAIN_GROUPS_MAX, boundedGroupOf, decodeBound, isBounded } from '../bound.js';
 import { ObjFlag, PRIVATE_BYTES_MAX, type ObjHead } from '../rpc.js';
 import type { ModifiedPart } from './lease/grants.js';
 import type { ObjPart } from './target.js';
@@ -14,13 +14,29 @@ export function readBound(container: VosObjects, { unit: oid, flavours }: ObjPar
   return andThen(container.fetch(request, dtx), ([found]) => decodeBound(found?.pieces[0]?.data));
 }
 
-/** DER_NOTSUPPORTED for a modification that needs a bound, from a client that keeps none. */
+/** DER_NOTSUPPORTED for a modification that needs a bound or another order of groups, from a client that knows neither. */
 export function oldWriterRefusal({ container, flags }: ObjHead, modifies: readonly ModifiedPart[]): Promise<never> | undefined {
   if (flags & ObjFlag.KEEPS_BOUNDS) return undefined;
-  const beyond = modifies.find(({ oid, dkey }) => dkey && isBounded(container, oid) && !FIRST_DKEY.equals(dkey));
-  if (!beyond) return undefined;
-  const what = `file object ${objectIdToString(beyond.oid)} can be modified beyond its first chunk only by version 0.3.0 or later`;
-  return Promise.reject(new DaosError('NOTSUPPORTED', `${what}: upgrade this client`));
+  const refused = modifies.find(({ oid, dkey }) => isBounded(container, oid) && (isReordered(oid) || (dkey && !FIRST_DKEY.equals(dkey))));
+  return refused && Promise.reject(tooOld(refused.oid));
+}
+
+/** Throws DER_NOTSUPPORTED when a client looks for a chunk in a group that DAOS's order gives it, where it would read a hole. */
+export function checkGroupOfRead({ container, oid, shard }: ObjHead, dkey: Uint8Array): void {
+  if (!isBounded(container, oid) || !isReordered(oid) || dkey.length !== BOUND_BYTES) return;
+  const { groupCount, groupSize } = objectIdClass(oid);
+  if (boundedGroupOf(dkey, groupCount) !== Math.floor(shard / groupSize)) throw tooOld(oid);
+}
+
+function isReordered(oid: ObjectId): boolean {
+  return objectIdClass(oid).groupCount > PLAIN_GROUPS_MAX;
+}
+
+function tooOld(oid: ObjectId): DaosError {
+  return new DaosError(
+    'NOTSUPPORTED',
+    `this access to file object ${objectIdToString(oid)} needs version 0.4.0 or later: upgrade this client`,
+  );
 }
 
 /** At the leader: refuses a modification at `epoch` unless the bound that its client has seen is still in force. */

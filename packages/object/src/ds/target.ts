@@ -7,6 +7,7 @@ import { dsDtx, type Dtx } from '@daos/dtx/ds';
 import { RateLimit, type Maybe } from '@daos/gurt';
 import { DtxHandle, type KeyFlavours } from '@daos/vos';
 
+import { checkGroupOfRead } from './bound.js';
 import { keyFlavours } from '../key_flavours.js';
 import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead, type HeadIn } from '../rpc.js';
 import { OBJ_RELAY } from '../rpc/relay.js';
@@ -236,8 +237,9 @@ export class ObjTarget {
     return handle;
   }
 
-  private readable(handle: DsContHandle, { input: { head }, hlc: sentAt }: ReadRequest): AdmittedRead {
+  private readable(handle: DsContHandle, { input: { head, dkey }, hlc: sentAt }: ReadRequest): AdmittedRead {
     this.check(handle, head, handle.canRead, 'reading');
+    if (dkey) checkGroupOfRead(head, dkey);
     const past = pastEpochOf(head);
     if (past !== undefined) handle.checkEpoch?.(past);
     const isOpen = head.epoch === 0n || head.epoch === EPOCH_MAX;

@@ -3,6 +3,7 @@ import { DaosError, Retry, isDaosError, type Iod } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
 
+import { MemberRoute } from '../ec/members.js';
 import { checksummerOf } from '../../checksum.js';
 import type { ObjFetchedIod, ObjHead } from '../../rpc.js';
 import { SMALL_ITEMS_MAX, SMALL_KEY_BYTES_MAX, type ObjItem, type ObjItemsOut } from '../../rpc/small.js';
@@ -10,7 +11,7 @@ import { soleGroupOf } from '../../sole_group.js';
 import { forEachBounded } from '../bounded.js';
 import type { DcObject } from '../object.js';
 import { callReading } from '../read.js';
-import { ReadRoute, isHung, isReadable, leaderOf } from '../replicas.js';
+import { ReadRoute, isHung, isReadable, leaderOf, type ReplicaRoute } from '../replicas.js';
 import type { ObjOptions } from '../retry.js';
 import { FetchReader, type ObjFetched } from '../shard_fetch.js';
 
@@ -45,7 +46,7 @@ type Batch = [Placed, ...Placed[]];
 
 /**
  * Reads items of one container with one request per leader and 128 items. An item is undefined when the caller has to read it in the usual
- * way, which handles all that is unusual: erasure coding, failures, a new pool map, older engines, and transactions that write.
+ * way, which handles all that is unusual: full stripes, failures, a new pool map, older engines, and transactions that write.
  */
 export async function readItems<Req, Rep, T>(items: readonly Item[], call: ItemsCall<Req, Rep, T>): Promise<(T | undefined)[]> {
   const results: (T | undefined)[] = items.map(() => undefined);
@@ -74,16 +75,10 @@ export function valuesOf(obj: DcObject, iods: readonly Iod[], found: readonly Ob
 function batchesOf(items: readonly Item[], itemsMax: number): Batch[] {
   const batches: Batch[] = [];
   const open = new Map<number, Batch>();
-  for (const [index, { obj, dkey, group: given }] of items.entries()) {
-    obj.check(false);
-    const group = dkey ? obj.groupOf(dkey) : (given ?? soleGroupOf(obj.cont.uuid, obj.oid));
-    if (group === undefined || obj.erasure || (dkey?.length ?? 0) > SMALL_KEY_BYTES_MAX) continue;
-    const source = obj.replicasOf(group);
-    if (!source.replicas.every((replica) => isReadable(replica) && replica.rank >= 0)) continue;
-    const hash = obj.isRedundant ? obj.hashOf(group, dkey) : 0n;
-    const place = leaderOf(source, hash);
-    if (source.silentRanks.has(place.rank) || isHung(source, place)) continue;
-    const placed = { obj, dkey, index, group, hash, place };
+  for (const [index, item] of items.entries()) {
+    const placed = placeItem(item, index);
+    if (!placed) continue;
+    const { place } = placed;
     let batch = open.get(place.targetId);
     if (batch && batch.length < itemsMax) batch.push(placed);
     else {
@@ -94,14 +89,32 @@ function batchesOf(items: readonly Item[], itemsMax: number): Batch[] {
   return batches;
 }
 
+/** Undefined when no single target can serve the item now. */
+function placeItem({ obj, dkey, group: given }: Item, index: number): Placed | undefined {
+  obj.check(false);
+  const sole = dkey || given !== undefined ? undefined : soleGroupOf(obj.cont.uuid, obj.oid);
+  const group = dkey ? obj.groupOf(dkey) : (given ?? sole?.group);
+  if (group === undefined || (dkey?.length ?? 0) > SMALL_KEY_BYTES_MAX) return undefined;
+  const source = obj.replicasOf(group);
+  if (!source.replicas.every((replica) => isReadable(replica) && replica.rank >= 0)) return undefined;
+  const hash = obj.isRedundant ? obj.hashOf(group, dkey) : 0n;
+  const place = obj.erasure ? source.replicas.find(({ shard }) => shard === sole?.shards[0]) : leaderOf(source, hash);
+  return !place || source.silentRanks.has(place.rank) || isHung(source, place) ? undefined : { obj, dkey, index, group, hash, place };
+}
+
+function routeOf({ obj, group, hash, place }: Placed): ReplicaRoute | undefined {
+  if (obj.erasure) return new MemberRoute(obj, obj.erasure, group, obj.erasure.memberAt(place));
+  return obj.isRedundant ? new ReadRoute(() => ({ ...obj.replicasOf(group), isFresh: true }), hash) : undefined;
+}
+
 async function readBatch<Req, Rep, T>(
   batch: Batch,
   version: number,
   call: ItemsCall<Req, Rep, T>,
   results: (T | undefined)[],
 ): Promise<void> {
-  const [{ obj, group, hash, place }] = batch;
-  const route = obj.isRedundant ? new ReadRoute(() => ({ ...obj.replicasOf(group), isFresh: true }), hash) : undefined;
+  const [{ obj, group, place }] = batch;
+  const route = routeOf(batch[0]);
   const items = batch.map((item) => ({ oid: item.obj.oid, shard: item.place.shard, dkey: item.dkey }));
   let lastShard: number | undefined;
   const make = (head: ObjHead): Req => {

@@ -3,7 +3,7 @@ import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
 
 import { OBJ_FETCH_LINKED, type ObjArrayState, type ObjLinked } from '../../rpc/small.js';
-import { oidAt, soleGroupOf } from '../../sole_group.js';
+import { oidAt, soleGroupOf, type SoleGroup } from '../../sole_group.js';
 import { forEachBounded } from '../bounded.js';
 import { dcObjFetch } from '../fetch.js';
 import { computeGroup } from '../layout.js';
@@ -110,8 +110,9 @@ function linkedId(cont: DcCont, [first]: readonly ObjFetched[], idOffset: number
 /** A target may lack the array, or keep a stale shard of it from an earlier pool map. */
 function speaksFor(cont: DcCont, oid: ObjectId | undefined, state: ObjArrayState, { targetId }: ShardPlace): boolean {
   if (!oid || !objectIdEquals(oid, state.oid)) return false;
-  const places = computeGroup(cont, oid, soleGroupOf(cont.uuid, oid) as number) ?? [];
-  return places.some((place) => place.targetId === targetId && isReadable(place) && place.shard === (state.shard ?? place.shard));
+  const { group, shards } = soleGroupOf(cont.uuid, oid) as SoleGroup;
+  const own = computeGroup(cont, oid, group)?.filter((place) => place.targetId === targetId && isReadable(place)) ?? [];
+  return own.some(({ shard }) => shards.includes(shard) && shard === (state.shard ?? shard));
 }
 
 function smallArrayOf({ size, lastExtentStart, maxEpoch }: ObjArrayState, fetched: ObjFetched | undefined): SmallArray | undefined {

@@ -86,7 +86,7 @@ export function dataBytesOf({ iods, values }: Pick<TxOperation, 'iods' | 'values
 /** What an operation takes of a message at most, beside its values. */
 export function bodyBytesOf({ obj, groups, dkey, iods, values }: TxOperation): number {
   const { checksum } = obj.cont;
-  let bytes = OPERATION_BYTES + (dkey?.length ?? 0) + groups.length * obj.layout.groupSize * PLACE_BYTES;
+  let bytes = OPERATION_BYTES + (dkey?.length ?? 0) + groups.length * obj.groupWidth * PLACE_BYTES;
   for (const iod of iods) {
     bytes += IOD_BYTES + iod.akey.length + iod.recxs.length * RECX_BYTES;
     if (checksum && values.length > 0) bytes += CHECKSUM_BYTES * (1 + valueChecksumCount(checksum.chunkBytes, iod));

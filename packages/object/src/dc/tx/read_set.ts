@@ -118,7 +118,7 @@ function addRecx(recxs: Recx[], { idx, nr }: Recx): void {
 /** What a read takes of a message at most. */
 export function readBytes({ obj, dkey, iods = NONE }: TxRead): number {
   const groups = dkey ? 1 : obj.groupCount;
-  let bytes = 2 * (OPERATION_BYTES + (dkey?.length ?? 0) + groups * obj.layout.groupSize * PLACE_BYTES);
+  let bytes = 2 * (OPERATION_BYTES + (dkey?.length ?? 0) + groups * obj.groupWidth * PLACE_BYTES);
   for (const iod of iods) bytes += iodBytes(iod);
   return bytes;
 }

@@ -1,6 +1,7 @@
 import type { RpcReply } from '@daos/cart';
 import { IodType } from '@daos/common';
 
+import { PARITY_INDEX } from '../../ec/stripes.js';
 import type { ObjKeyPage } from '../../rpc.js';
 import { SMALL_BYTES_MAX, SMALL_KEY_BYTES_MAX, type ObjDumped, type ObjItemsOut } from '../../rpc/small.js';
 import { serveAkeys, serveDkeys, serveRecxs } from '../enumerate.js';
@@ -47,7 +48,7 @@ async function dumpValue(reader: ItemReader, dkey: Uint8Array, akey: Uint8Array)
   const size = Number(extents[EXTENT_FIELDS - 1] ?? 0n);
   const recxs = extents.filter((_, i) => i % EXTENT_FIELDS < 2);
   const records = recxs.reduce((sum, number, i) => (i % 2 === 1 ? sum + Number(number) : sum), 0);
-  if (next || size === 0 || reader.bytes + records * size > SMALL_BYTES_MAX) return undefined;
+  if (next || size === 0 || recxs.some((idx) => idx >= PARITY_INDEX) || reader.bytes + records * size > SMALL_BYTES_MAX) return undefined;
   const array = { akey, type: IodType.ARRAY, size, recxs, flags: 0 };
   // A single value is listed as the extent {0,1}, and an akey reads as empty when it is fetched as the other kind.
   for (const iod of records === 1 && recxs[0] === 0n ? [{ ...array, type: IodType.SINGLE, recxs: [] }, array] : [array]) {

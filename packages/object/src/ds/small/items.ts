@@ -1,7 +1,8 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
-import { DaosError, Retry, isDaosError, objectIdClass, type Epoch } from '@daos/common';
+import { DaosError, Retry, isDaosError, type Epoch } from '@daos/common';
 import { andThen, type Maybe } from '@daos/gurt';
 
+import { soleGroupOf } from '../../sole_group.js';
 import { FIRST_BOUND, isBounded } from '../../bound.js';
 import type { ObjFetchOut, ObjHead, ObjIod } from '../../rpc.js';
 import { SMALL_BYTES_MAX, SMALL_ITEMS_MAX, type ObjItem, type ObjItemsOut } from '../../rpc/small.js';
@@ -96,14 +97,13 @@ export async function serveItems<T>(
 
 /** An error that concerns one item, and that an ordinary read either overcomes or reports. */
 export function isSkipped(error: unknown): boolean {
-  return isDaosError(error, 'INPROGRESS', 'INVAL', 'REC2BIG', 'OVERFLOW') || Retry.isDamaged(error);
+  return isDaosError(error, 'INPROGRESS', 'INVAL', 'REC2BIG', 'OVERFLOW', 'NOTSUPPORTED') || Retry.isDamaged(error);
 }
 
-/** Whether a shard of an object's first group holds all of the object. */
+/** Whether a shard holds all of its object. */
 export function holdsAll(admitted: AdmittedRead): Maybe<boolean> {
   const { handle, unit, epoch, dtx } = admitted;
-  const { kind, groupCount } = objectIdClass(unit.oid);
-  if (kind === 'ec') return false;
-  if (!isBounded(handle.containerUuid, unit.oid)) return groupCount === 1;
+  if (!soleGroupOf(handle.containerUuid, unit.oid)?.shards.includes(unit.shard)) return false;
+  if (!isBounded(handle.containerUuid, unit.oid)) return true;
   return andThen(readBound(handle.container, admitted, epoch, dtx), (bound) => bound === FIRST_BOUND);
 }

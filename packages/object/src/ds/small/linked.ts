@@ -1,7 +1,8 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
-import { DaosError, IodType, ObjectType, QueryFlag, objectIdClass, objectIdType } from '@daos/common';
+import { DaosError, IodType, ObjectType, QueryFlag, objectIdType } from '@daos/common';
 import { andThen } from '@daos/gurt';
 
+import { PARITY_INDEX } from '../../ec/stripes.js';
 import { FIRST_DKEY } from '../../bound.js';
 import { IODS_MAX } from '../../rpc.js';
 import { SMALL_BYTES_MAX, type ObjArrayState, type ObjItemsOut, type ObjLinked, type ObjLinkedIn } from '../../rpc/small.js';
@@ -33,10 +34,9 @@ export function serveLinked(target: ObjTarget, request: RpcRequest<ObjLinkedIn>)
 async function follow(reader: ItemReader, input: ObjLinkedIn): Promise<ObjArrayState | undefined> {
   const oid = oidAt(Buffer.concat(reader.data, Math.min(reader.bytes, input.idOffset + OID_BYTES)), input.idOffset);
   if (!oid || objectIdType(oid) !== ObjectType.ARRAY_BYTE) return undefined;
-  const group = soleGroupOf(input.head.container, oid);
-  if (group === undefined) return undefined;
-  const { groupSize } = objectIdClass(oid);
-  for (let shard = group * groupSize; shard < (group + 1) * groupSize; shard++) {
+  const sole = soleGroupOf(input.head.container, oid);
+  if (!sole) return undefined;
+  for (const shard of sole.shards) {
     reader.head = { ...reader.head, oid, shard };
     const state = await readArray(reader, input);
     if (state.maxEpoch !== 0n || state.size !== 0n) return state;
@@ -53,8 +53,9 @@ async function readArray(reader: ItemReader, { arrayAkey: akey, contentBytesMax 
   });
   reader.keepEpoch(output.epoch);
   const { oid, shard } = reader.head;
-  if (!output.last || !FIRST_DKEY.equals(output.last.dkey ?? FIRST_DKEY)) return { oid, shard, lastExtentStart: 0n, maxEpoch: 0n };
-  const { recx: { idx, nr } = { idx: 0n, nr: 0n }, maxWrite: maxEpoch } = output.last;
+  const { dkey = FIRST_DKEY, recx: { idx, nr } = { idx: 0n, nr: 0n }, maxWrite: maxEpoch = 0n } = output.last ?? {};
+  // The copies in a parity shard are complete only as long as no stripe has parity.
+  if (!output.last || !FIRST_DKEY.equals(dkey) || idx >= PARITY_INDEX) return { oid, shard, lastExtentStart: 0n, maxEpoch: 0n };
   const size = idx + nr;
   const [content] =
     size && size <= Math.min(contentBytesMax, SMALL_BYTES_MAX)
