@@ -46,6 +46,8 @@ const LIMITS: readonly SourceChange[] = [
     to: 'const entries = Number(process.env.TIMESTAMPS); this.levels = capacities.map((level) => ({ positive: entries, negative: Math.min(level.negative, entries), absent: level.absent && entries }))',
   },
   { file: 'cart/dist/src/call/deadline_timer.js', from: 'TICK_MS = 20', to: 'TICK_MS = 100' },
+  // All simulated targets share one registry.
+  { file: 'gurt/dist/src/telemetry/telemetry.js', from: 'EPHEMERAL_METRICS_MAX = 1024', to: 'EPHEMERAL_METRICS_MAX = 65536' },
 ];
 /** Imported on demand, for logs and metrics in other formats. */
 const UNUSED = ['pino', 'prom-client', 'yaml'];

@@ -14,13 +14,15 @@ import { NO_KERNEL, NO_TIMES, withFile } from './workloads/files.js';
 
 /** What the client sends, and the most targets that take part in one of its commits. */
 export type Cost = [requests: number, participants: number];
-type Count = (operation: string, work: () => unknown) => Promise<void>;
+/** `warm` uses the directory, so that the client has it cached and leased. */
+type Count = (operation: string, work: () => unknown, warm?: () => Promise<unknown>) => Promise<void>;
 type DfsLibrary = { dfsContCreate: typeof dfsContCreate; dfsMount: typeof dfsMount };
 
 const MIB = 1024 * 1024;
 const RUN_MS_MAX = 120_000;
-/** Until every participant has heard of the last commit, so that no read has to be repeated. */
-const SETTLE_MS = 100;
+/** Until every participant has heard of the last commit, and the directory is old enough for a full lease. */
+const WARM_ROUNDS = 12;
+const PAUSE_MS = 30;
 const DATA = Buffer.alloc(3901, 1);
 const USER = { uid: 0, gid: 0, gids: [0] };
 /** Sessions, grants and the short leases of directories are renewed by time, not per operation. */
@@ -28,12 +30,16 @@ const COUNTED = /^OBJ_(?!SESSION|GRANT|LEASE)/;
 
 const [ranks = '1', targets = '1', ...classes] = process.argv.slice(2);
 const costs: Record<string, Record<string, Cost>> = {};
+let names = 0;
 
 function counter(thread: SimThread, container: Container, into: Record<string, Cost>): Count {
   const { cart } = (container as unknown as { dc: DcCont }).dc.pool.system;
   const call = cart.call.bind(cart);
-  return async (operation, work) => {
-    await thread.sleep(SETTLE_MS);
+  return async (operation, work, warm) => {
+    for (let i = 0; i < WARM_ROUNDS; i++) {
+      await warm?.();
+      await thread.sleep(PAUSE_MS);
+    }
     const cost: Cost = (into[operation] = [0, 0]);
     cart.call = (to, rpc, input, options) => {
       if (COUNTED.test(rpc.name)) cost[0]++;
@@ -47,16 +53,22 @@ function counter(thread: SimThread, container: Container, into: Record<string, C
 
 async function countLibrary(thread: SimThread, container: Container, count: Count): Promise<void> {
   const dfs = await thread.require<DfsLibrary>('@daos/dfs').dfsMount(container, { posix: true });
-  for (const path of ['/mounted', '/large']) await dfs.writeFile(path, DATA);
-  await count('create', () => dfs.writeFile('/small', DATA));
-  await count('stat', () => dfs.stat('/small'));
-  await count('read', () => dfs.readFile('/small'));
-  await count('overwrite', () => dfs.writeFile('/small', DATA));
-  await count('truncate', () => dfs.truncate('/small', 100n));
-  await count('remove', () => dfs.remove('/small'));
-  await dfs.truncate('/large', BigInt(3 * MIB));
-  await count('stat of 3 chunks', () => dfs.stat('/large'));
-  await count('remove of 3 chunks', () => dfs.remove('/large'));
+  for (const path of ['/d', '/other']) await dfs.mkdir(path);
+  for (const path of ['/mounted', '/d/large', '/other/moved']) await dfs.writeFile(path, DATA);
+  await dfs.rename('/other/moved', '/d/moved');
+  await dfs.truncate('/d/large', BigInt(3 * MIB));
+  const counted = (operation: string, work: () => unknown) =>
+    count(operation, work, () => dfs.writeFile(`/d/${++names}`, DATA).then(() => dfs.stat('/d/moved')));
+  await counted('create', () => dfs.writeFile('/d/small', DATA));
+  await counted('stat', () => dfs.stat('/d/small'));
+  await counted('read', () => dfs.readFile('/d/small'));
+  await counted('stat after a rename', () => dfs.stat('/d/moved'));
+  await counted('read after a rename', () => dfs.readFile('/d/moved'));
+  await counted('overwrite', () => dfs.writeFile('/d/small', DATA));
+  await counted('truncate', () => dfs.truncate('/d/small', 100n));
+  await counted('remove', () => dfs.remove('/d/small'));
+  await counted('stat of 3 chunks', () => dfs.stat('/d/large'));
+  await counted('remove of 3 chunks', () => dfs.remove('/d/large'));
 }
 
 async function countKeyspace(thread: SimThread, container: Container, count: Count): Promise<void> {
@@ -64,9 +76,12 @@ async function countKeyspace(thread: SimThread, container: Container, count: Cou
   async function* data(): AsyncIterable<Buffer> {
     yield DATA;
   }
-  await count('key put', () => keys.put('key', USER, { size: DATA.length, data: data(), annotation: () => Buffer.alloc(1) }));
-  await count('key get', async () => (await keys.open('key', USER, { isWhole: true }))?.close());
-  await count('key remove', () => keys.remove('key', USER));
+  const put = (key: string) => keys.put(key, USER, { size: DATA.length, data: data(), annotation: () => Buffer.alloc(1) });
+  const get = async (key: string) => (await keys.open(key, USER, { isWhole: true }))?.close();
+  const counted = (operation: string, work: () => unknown) => count(operation, work, () => put(`k/${++names}`).then(() => get('k/none')));
+  await counted('key put', () => put('k/key'));
+  await counted('key get', () => get('k/key'));
+  await counted('key remove', () => keys.remove('k/key', USER));
   await keys.close();
 }
 

@@ -46,7 +46,9 @@ export class Growth implements Workload {
     const { thread, random } = client;
     const mount = (container: Container) => thread.require<{ dfsMount: typeof dfsMount }>('@daos/dfs').dfsMount(container, { posix: true });
     const options = { kernel: NO_KERNEL, times: NO_TIMES, usesLeases: true, durability: this.durability };
-    const { vfs } = thread.require<{ vfsMount: typeof vfsMount }>('@daos/dfs/vfs').vfsMount(await mount(await client.open(this.label)), options);
+    const { vfs } = thread
+      .require<{ vfsMount: typeof vfsMount }>('@daos/dfs/vfs')
+      .vfsMount(await mount(await client.open(this.label)), options);
     const container = await client.open(this.label);
     const dfs = await mount(container);
     const files: Opened[] = [];
@@ -104,7 +106,8 @@ export class Growth implements Workload {
     const before = this.writes.filter((write) => write.file === name);
     const statMounted = async ({ node }: VfsFile): Promise<number> => Number((await vfs.getAttributes(node.id)).stat.size);
     const found = choice < 5 ? await array.getSize(options()) : await withFile(vfs, name, false, statMounted);
-    const isTruncated = ({ startMs }: Change): boolean => this.truncations.some((one) => one.file === name && one.endMs >= startMs && one.size <= found);
+    const isTruncated = ({ startMs }: Change): boolean =>
+      this.truncations.some((one) => one.file === name && one.endMs >= startMs && one.size <= found);
     const missed = before.find((write) => write.size > found && !isTruncated(write));
     if (missed) throw new InvariantError(`file ${name} has ${found} bytes after a write up to ${missed.size} at ${missed.endMs} ms`);
   }
@@ -132,5 +135,6 @@ async function checkSize({ name, container, array }: Opened, tx: Tx, options: Op
     last = Math.max(last, ...items.map((key) => Number(Buffer.from(key).readBigUInt64LE())));
     anchor = next;
   } while (anchor);
-  if (size !== BigInt(last * CHUNK_BYTES)) throw new InvariantError(`file ${name} has ${size} bytes at ${tx.epoch}, but ends with chunk ${last}`);
+  if (size !== BigInt(last * CHUNK_BYTES))
+    throw new InvariantError(`file ${name} has ${size} bytes at ${tx.epoch}, but ends with chunk ${last}`);
 }
