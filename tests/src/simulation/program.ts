@@ -47,7 +47,7 @@ const LIMITS: readonly SourceChange[] = [
   },
   { file: 'cart/dist/src/call/deadline_timer.js', from: 'TICK_MS = 20', to: 'TICK_MS = 100' },
   // All simulated targets share one registry.
-  { file: 'gurt/dist/src/telemetry/telemetry.js', from: 'EPHEMERAL_METRICS_MAX = 1024', to: 'EPHEMERAL_METRICS_MAX = 65536' },
+  { file: 'pool/dist/src/ds/shard/pool_metrics.js', from: 'addEphemeralDirectory(directory)', to: 'addEphemeralDirectory(directory, 4096)' },
 ];
 /** Imported on demand, for logs and metrics in other formats. */
 const UNUSED = ['pino', 'prom-client', 'yaml'];

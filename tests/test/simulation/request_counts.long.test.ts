@@ -21,7 +21,8 @@ function limitsOf(size: number, isExact: boolean): Record<string, Cost> {
     truncate: [4 + size, size],
     remove: [2, near],
     'stat of 3 chunks': [2 + 8 * size, 0],
-    'remove of 3 chunks': [6, near + 7 * size],
+    // The retry after the wrong guess also reads the entry of the directory.
+    'remove of 3 chunks': [6, near + 8 * size],
     'key put': [1, near],
     'key get': [1, 0],
     'key remove': [3, near],
