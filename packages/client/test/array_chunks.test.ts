@@ -1,8 +1,10 @@
 import fc from 'fast-check';
 
 import type { Recx } from '@daos/common';
+import type { DcObject, ObjectState } from '@daos/object/dc';
 
 import { chunkIos, endOf, recordsBelow, recordsOf, zeroHoles } from '../src/array/array_chunks.js';
+import { statOfGroups } from '../src/array/array_stored.js';
 
 const range = (idx: number, nr: number): Recx => ({ idx: BigInt(idx), nr: BigInt(nr) });
 
@@ -59,4 +61,9 @@ describe('mapping of arrays to chunks', () => {
     //                              2 zero, 3-4 there, 5 zero | 8 zero, 9 there, 10-11 zero, 12-13 behind the end
     expect(buffer.toString().replaceAll('\0', '0')).toBe('00xxxx00' + '00xx0000xxxx');
   });
+});
+
+it('records beyond the end of a chunk do not add to the size', () => {
+  const state = { groups: new Map([[0, { last: [2n, 8n, 4n], maxEpoch: 1n }]]) } as unknown as ObjectState;
+  expect(statOfGroups({ groupOf: () => 0 } as unknown as DcObject, { cellSize: 1, chunkSize: 8 }, state).size).toBe(16n);
 });

@@ -47,7 +47,9 @@ export function statOfGroups(dc: DcObject, { chunkSize }: ArrayShape, { groups }
 }
 
 function statOfLast(chunkSize: number, dkey: bigint, recx: Recx | undefined, maxEpoch: Epoch): ArrayStat {
-  const size = dkey === 0n || !recx ? 0n : BigInt(chunkSize) * (dkey - 1n) + recx.idx + recx.nr;
+  const [chunk, end] = [BigInt(chunkSize), recx ? recx.idx + recx.nr : 0n];
+  // Servers know no chunks: what they mark as lost after a restore may reach beyond one.
+  const size = dkey === 0n || !recx ? 0n : chunk * (dkey - 1n) + (end < chunk ? end : chunk);
   // the last extent tells where it begins
   return { size, maxEpoch, isWhole: size === 0n || (dkey === 1n && recx?.idx === 0n) };
 }

@@ -183,6 +183,41 @@ describe('merging the shards of a dkey', () => {
     }),
   );
 
+  it.each([
+    ['the next stripe', 1, 14, 4],
+    ['the previous stripe', 0, 14, 4],
+    ['the stripe after a full one', 1, 8, 10],
+    ['the stripe before a full one', 0, 14, 10],
+  ])('returns no zeros for the lost part of a write that reaches into %s', (_where, newestCell, idx, nr) =>
+    withGroup(0, ['EC_2P1G1'], async (group) => {
+      const { obj } = group;
+      const write = (from: number, count: number, value: number) =>
+        dcObjUpdate(obj, DKEY, [array(from, count)], [Buffer.alloc(count, value)]);
+      const shardOf = (cell: number): number => obj.erasure!.memberOf(DKEY, cell);
+      // No earlier state is whole: each image has aggregated another version of one stripe.
+      for (const cell of [2, 1 - newestCell]) {
+        await write(64, 8, 1 + cell);
+        await group.aggregate();
+        await group.takeImage(shardOf(cell));
+      }
+      await write(64, 8, 8);
+      await write(idx, nr, 9);
+      await group.aggregate();
+      await group.restore();
+      expect(await group.merge(false)).toMatchObject({ isLost: true });
+      expect(await group.merge(false)).toMatchObject({ isLost: true, changed: [] });
+      const read = (at: number) =>
+        dcObjFetch(obj, DKEY, [array(at, 1)], [Buffer.alloc(1)]).then(
+          ([value]) => value?.data[0],
+          (error: unknown) => (isDaosError(error, 'CSUM', 'DATA_LOSS') ? 'lost' : error),
+        );
+      const records = async () => new Set(await Promise.all(Array.from({ length: nr }, (_, i) => read(idx + i))));
+      expect(await records()).toEqual(new Set([9, 'lost']));
+      await write(idx, nr, 7);
+      expect(await records()).toEqual(new Set([7]));
+    }),
+  );
+
   it.each(seedsOf('ec/merge', 8))('repairs a shard that has missed some modifications and received later ones (seed %i)', (seed) =>
     withGroup(seed, ['EC_2P1G1', 'RP_2G1', 'EC_2P2G1', 'RP_3G1'], async (group, random) => {
       const shard = random.below(group.obj.objectClass.groupSize);

@@ -112,6 +112,8 @@ describe('reconciling ranks that were restored from different moments', () => {
     if (aggregates) {
       await expect(getStripe(obj)).rejects.toThrow(/CSUM|DATA_LOSS/);
       await putStripe(obj, 'version 1');
+      // The lost write may have reached into the next stripe.
+      await dcObjUpdate(obj, DKEY, [array(2 * CELL_BYTES, 2 * CELL_BYTES)], [Buffer.alloc(2 * CELL_BYTES)]);
     }
     expect(await getStripe(obj)).toEqual(Buffer.alloc(2 * CELL_BYTES, 'version 1'));
     await dcObjVerify(obj);

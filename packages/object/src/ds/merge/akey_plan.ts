@@ -40,9 +40,8 @@ export class AkeyPlan {
       else if (!isHole(claim)) this.planCopies(claim);
     }
     for (const hole of this.needed.filter(isHole)) this.planHole(hole);
-    // An encoded stripe stands for partial writes, too.
-    const isPartial = ({ isCoded, isDerived, version }: Claim): boolean => version.recx !== undefined && (!isCoded || isDerived);
-    for (const claims of writes) this.planUnknownCells(claims.filter(isPartial));
+    // A write of full stripes may have begun or ended in a partial one.
+    for (const claims of writes) this.planUnknownCells(claims.filter(({ version }) => version.recx));
   }
 
   /** A torn write is marked corrupt already. */
@@ -84,7 +83,10 @@ export class AkeyPlan {
     }
   }
 
-  /** Only parity shards record the whole extent of a partial write. Without one, it may reach into the cells of older members. */
+  /**
+   * Only parity shards record the whole extent of a write. Without one, it may reach into the cells of older members: on either side of
+   * each known cell, up to the next cell of that lane.
+   */
   private planUnknownCells(write: readonly Claim[]): void {
     const { akey, coded, members } = this;
     const epoch = write[0]?.epoch;
@@ -98,10 +100,12 @@ export class AkeyPlan {
         .claimsAt(epoch)
         .filter(isData)
         .map((claim) => this.sources.cellAround(claim));
-      const before = cells.flatMap((cell) => (cell.idx > 0n && cell.lane < lane ? [{ ...cell, idx: cell.idx - cell.nr }] : []));
+      const adjacent = cells
+        .map((cell) => ({ ...cell, idx: cell.idx + BigInt(Math.sign(cell.lane - lane)) * cell.nr }))
+        .filter(({ idx }) => idx >= 0n);
       const inLane = (claims: Claim[]): Claim[] =>
         uppermost(claims.map((one) => ({ ...one, lane, epoch, isCoded: false, isDerived: false })));
-      const unknown = outside(inLane([...older, ...before, ...cells]), inLane(cells.filter(({ isCoded }) => isCoded))) as Claim[];
+      const unknown = outside(inLane([...older, ...adjacent, ...cells]), inLane(cells.filter(({ isCoded }) => isCoded))) as Claim[];
       for (const claim of unknown) {
         for (const member of members) if (member.takesPartIn(claim)) this.add({ ...claim, member, source: undefined });
       }
