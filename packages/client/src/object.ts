@@ -179,7 +179,7 @@ export class ClientObject implements DaosObject {
     await dcObjVerify(this.dc, readOptions(tx, options));
   }
 
-  async repair(options?: OpOptions): ReturnType<DaosObject['repair']> {
+  async repair(options?: { force?: boolean } & OpOptions): ReturnType<DaosObject['repair']> {
     return dcObjRepair(this.dc, options);
   }
 

@@ -214,8 +214,11 @@ export interface DaosObject extends AsyncDisposable {
   /**
    * Gives each replica or erasure-coded shard the newest intact version of every value. Counts dkeys: `lost` ones have a value without an
    * intact copy, and the parity of `unverified` ones was computed from data without checksums. `ranks`: where shards were modified.
+   * `ambiguous` ones have a value that may have been deleted on the shards that lack it; only `force` repairs them, by keeping it.
    */
-  repair(options?: OpOptions): Promise<{ repaired: number; unverified: number; lost: number; ranks: readonly number[] }>;
+  repair(
+    options?: { force?: boolean } & OpOptions,
+  ): Promise<{ repaired: number; unverified: number; lost: number; ambiguous: number; ranks: readonly number[] }>;
   /** Layout: per group the (rank, target) of its shards. */
   layout(): {
     readonly version: number;

@@ -24,6 +24,7 @@ interface Counts {
 export async function run(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
   const repairs = context.options.repair === true;
+  if (context.options.force === true && !repairs) throw new Error('--force requires --repair');
   const counts: Counts = { checked: 0, skipped: 0, inconsistent: 0, ...(repairs && { repaired: 0 }) };
   const started = new Date();
   context.io.print(`check container ${target.name} started at: ${started.toISOString()}\n`);
@@ -96,15 +97,19 @@ async function problemOf(container: Container, tx: Tx, oid: ObjectId, signal: Ab
 }
 
 /** True if the object passes the check afterwards. */
-async function repairObject({ io, signal }: VerbContext, container: Container, tx: Tx, oid: ObjectId): Promise<boolean> {
+async function repairObject({ io, signal, options }: VerbContext, container: Container, tx: Tx, oid: ObjectId): Promise<boolean> {
   const subject = `object ${objectIdToString(oid)}`;
   try {
     await using object = container.objOpen(oid, { mode: 'rw' });
-    const { repaired, unverified, lost, ranks } = await object.repair({ signal });
+    const { repaired, unverified, lost, ambiguous, ranks } = await object.repair({ signal, force: options.force === true });
     if (repaired > 0) io.print(`${subject}: rewrote ${dkeys(repaired)} on rank${ranks.length > 1 ? 's' : ''} ${ranks.join(', ')}\n`);
     if (unverified > 0)
       io.notice(`${subject}: recomputed the parity of ${dkeys(unverified)} from data without checksums, which may itself be corrupt`);
     if (lost > 0) io.error(`${subject} has no copy of ${dkeys(lost)} that is known to be intact`);
+    if (ambiguous > 0) {
+      io.error(`${subject} has data of ${dkeys(ambiguous)} on some shards only, which may have been deleted; to keep it, add --force`);
+      return false;
+    }
     const problem = lost > 0 ? undefined : await problemOf(container, tx, oid, signal);
     if (problem !== undefined) io.error(`${subject} is still inconsistent: ${problem}`);
     else if (lost === 0 && repaired === 0) io.print(`${subject}: repaired by the servers when the check read it\n`);

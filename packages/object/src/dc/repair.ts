@@ -14,15 +14,22 @@ export interface ObjRepair {
   readonly unverified: number;
   /** With a value that has no intact copy. */
   readonly lost: number;
+  /** Left as they are: shards that lack a value may have missed its write, or the others its deletion. */
+  readonly ambiguous: number;
   /** The ranks whose shards were modified. */
   readonly ranks: readonly number[];
+}
+
+interface RepairOptions extends Pick<ObjOptions, 'signal' | 'timeoutMs'> {
+  /** Copies the values of ambiguous dkeys too. */
+  readonly force?: boolean | undefined;
 }
 
 /**
  * Has the servers give each shard of an object the newest intact version of every value, also in snapshots. `timeoutMs` bounds each RPC.
  * DER_BUSY while the object is being rebuilt, DER_NOSYS from servers that cannot repair.
  */
-export async function dcObjRepair(obj: DcObject, options: Pick<ObjOptions, 'signal' | 'timeoutMs'> = {}): Promise<ObjRepair> {
+export async function dcObjRepair(obj: DcObject, options: RepairOptions = {}): Promise<ObjRepair> {
   obj.check(true);
   const groups: ObjRepair[] = [];
   try {
@@ -31,9 +38,9 @@ export async function dcObjRepair(obj: DcObject, options: Pick<ObjOptions, 'sign
     if (!isDaosError(error, 'UNREG')) throw error;
     throw new DaosError('NOSYS', `a server of an earlier release cannot repair ${obj.subject}: upgrade all servers`, { cause: error });
   }
-  const sum = (field: 'repaired' | 'unverified' | 'lost'): number => groups.reduce((total, group) => total + group[field], 0);
+  const sum = (field: Exclude<keyof ObjRepair, 'ranks'>): number => groups.reduce((total, group) => total + group[field], 0);
   const ranks = [...new Set(groups.flatMap((group) => group.ranks))].sort((a, b) => a - b);
-  return { repaired: sum('repaired'), unverified: sum('unverified'), lost: sum('lost'), ranks };
+  return { repaired: sum('repaired'), unverified: sum('unverified'), lost: sum('lost'), ambiguous: sum('ambiguous'), ranks };
 }
 
 /** All polls for a group go to its first shard in service. */
@@ -46,8 +53,8 @@ function coordinatorsOf(obj: DcObject): ShardTarget {
   return { cont: obj.cont, subject: obj.subject, address, head: (parts) => obj.head(parts) };
 }
 
-async function repairGroup(obj: DcObject, group: number, options: ObjOptions): Promise<ObjRepair> {
-  const make = (head: ObjHead): { head: ObjHead } => ({ head });
+async function repairGroup(obj: DcObject, group: number, { force = false, ...options }: RepairOptions): Promise<ObjRepair> {
+  const make = (head: ObjHead): { head: ObjHead; force: boolean } => ({ head, force });
   for (;;) {
     const { output } = await callRetrying({
       obj: coordinatorsOf(obj),

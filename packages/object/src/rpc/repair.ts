@@ -9,6 +9,6 @@ export const OBJ_REPAIR = defineRpc({
   version: VERSION,
   index: 170,
   callers: 'anyone',
-  request: { head },
-  reply: { ...answer, isDone: f.bool, repaired: f.u32, unverified: f.u32, lost: f.u32, ranks: f.array(f.u32) },
+  request: { head, force: f.bool },
+  reply: { ...answer, isDone: f.bool, repaired: f.u32, unverified: f.u32, lost: f.u32, ambiguous: f.u32, ranks: f.array(f.u32) },
 });

@@ -29,7 +29,7 @@ class Group {
   /** The array and the single value after each modification. */
   readonly states = [[Buffer.alloc(RECORDS).toString('hex'), '']];
   private readonly images = new Map<number, { moment: Epoch; aggregatedTo: Epoch; parts: VosExported[] }>();
-  private aggregatedTo = 0n;
+  aggregatedTo = 0n;
 
   constructor(
     private readonly system: EcSystem,
@@ -75,7 +75,7 @@ class Group {
     const { system, obj } = this;
     this.log.push('aggregate');
     this.aggregatedTo = await this.now();
-    for (const { rank } of obj.placesOf(0)) await system.encoderOf(obj, rank)(this.aggregatedTo);
+    if (obj.erasure) for (const { rank } of obj.placesOf(0)) await system.encoderOf(obj, rank)(this.aggregatedTo);
     await system.settled();
     for (const { rank } of obj.placesOf(0)) await system.aggregate(rank, this.aggregatedTo);
   }
@@ -217,6 +217,39 @@ describe('merging the shards of a dkey', () => {
       expect(await records()).toEqual(new Set([7]));
     }),
   );
+
+  describe.each(['RP_2G1', 'RP_3G1', 'EC_2P1G1'])('a repair of class %s after aggregation', (className) => {
+    const write = ({ obj }: Group) => dcObjUpdate(obj, DKEY, [array(0, RECORDS)], [Buffer.alloc(RECORDS, 0x11)]);
+    const missing = async (group: Group, modify: () => Promise<unknown>): Promise<void> => {
+      await group.takeImage(0);
+      await modify();
+      await group.aggregate();
+      await group.restore();
+    };
+
+    it.each(['dkey', 'akey'])('does not bring a deleted %s back', (kind) =>
+      withGroup(0, [className], async (group) => {
+        await write(group);
+        await missing(group, () =>
+          kind === 'dkey' ? dcObjPunchDkey(group.obj, DKEY) : dcObjPunchAkeys(group.obj, DKEY, [array(0, 0).akey]),
+        );
+        expect(await group.merge(true)).toMatchObject({ changed: [], isAmbiguous: true });
+      }),
+    );
+
+    it.each([true, false])('copies a write that a majority has, or that replaces an older one (%s)', (replaces) =>
+      withGroup(0, [className], async (group) => {
+        if (replaces) await write(group);
+        await missing(group, () => write(group));
+        const isTied = className === 'RP_2G1' && !replaces;
+        expect(await group.merge(true)).toMatchObject({ changed: isTied ? [] : [0], isAmbiguous: isTied });
+        // As a forced repair.
+        group.aggregatedTo = 0n;
+        expect(await group.merge(true)).toMatchObject({ changed: isTied ? [0] : [] });
+        await dcObjVerify(group.obj);
+      }),
+    );
+  });
 
   it.each(seedsOf('ec/merge', 8))('repairs a shard that has missed some modifications and received later ones (seed %i)', (seed) =>
     withGroup(seed, ['EC_2P1G1', 'RP_2G1', 'EC_2P2G1', 'RP_3G1'], async (group, random) => {

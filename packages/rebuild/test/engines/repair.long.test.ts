@@ -1,15 +1,17 @@
-import { ChecksumType } from '@daos/common';
+import { ChecksumType, PoolProp } from '@daos/common';
 import { dcContCreateSnapshot, dcContOpen } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';
 import { seededRandom } from '@daos/gurt';
 import { dcObjFetch, dcObjOpen, dcObjPunchDkey, dcObjRepair, dcObjUpdate, dcObjVerify } from '@daos/object/dc';
 import { OBJ_REPAIR } from '@daos/object/internal';
 import type { DcPool } from '@daos/pool/dc';
+import { dsPoolSvcSetProp } from '@daos/pool/ds';
 
 import { Engines } from './engines.js';
 import { CELL_BYTES, DKEY, Images, Tracked, array, single } from './images.js';
 
 const { CRC32, OFF } = ChecksumType;
+const RECLAIM_TIME = 4n;
 
 describe('the repair of an object', () => {
   const engines = new Engines();
@@ -17,6 +19,7 @@ describe('the repair of an object', () => {
 
   beforeAll(async () => {
     await engines.start(4);
+    await dsPoolSvcSetProp(engines.engine(0).xs, engines.svc, [{ number: PoolProp.RECLAIM, value: RECLAIM_TIME }]);
     pool = await engines.connect();
   });
   afterAll(() => engines.stop());
@@ -38,7 +41,7 @@ describe('the repair of an object', () => {
     await modify(1);
     const ranks = new Set<number>();
     for (const one of all) {
-      const result = await dcObjRepair(one.obj);
+      const result = await dcObjRepair(one.obj, { force: true });
       for (const rank of result.ranks) ranks.add(rank);
       expect([one.log, result.lost, await one.read(epoch), await one.read()]).toEqual([one.log, 0, ...one.states.slice(-2)]);
       await dcObjVerify(one.obj);
@@ -88,11 +91,24 @@ describe('the repair of an object', () => {
     expect((await dcObjFetch(obj, DKEY, iods, [])).map(({ data }) => value.equals(data))).toEqual([true, true]);
   });
 
+  it('brings a key that one of two replicas has deleted and aggregated back only if forced', async () => {
+    const images = await Images.create(engines, pool);
+    const obj = images.object('RP_2G1');
+    await dcObjUpdate(obj, DKEY, [single(3)], [Buffer.from('old')]);
+    await images.take(obj.placesOf(0)[0]?.rank ?? 0);
+    await dcObjPunchDkey(obj, DKEY);
+    await images.aggregate();
+    await images.restore();
+    expect(await dcObjRepair(obj)).toMatchObject({ repaired: 0, ambiguous: 1 });
+    expect(await dcObjRepair(obj, { force: true })).toMatchObject({ repaired: 1, ambiguous: 0 });
+    await dcObjVerify(obj);
+  });
+
   it('is refused by the server for a read-only handle', async () => {
     const { cont, oid } = (await Images.create(engines, pool)).object('RP_2G1');
     const obj = dcObjOpen(await dcContOpen(pool, cont.uuid, { flags: ContOpenFlag.RO }), oid, { writable: false });
     const { shard, endpoint } = obj.address(0);
     const head = obj.head({ shard, flags: 0, apiFlags: 0, dtiHlc: 0n });
-    await expect(engines.client.call(endpoint, OBJ_REPAIR, { head })).rejects.toThrow(/NO_PERM/);
+    await expect(engines.client.call(endpoint, OBJ_REPAIR, { head, force: false })).rejects.toThrow(/NO_PERM/);
   });
 });

@@ -44,6 +44,7 @@ export const CHECK: CliVerb = {
     SNAPSHOT,
     SNAPSHOT_NAME,
     { flags: '--repair', description: 'repair inconsistent objects, keeping the newest version of each value' },
+    { flags: '--force', description: 'with --repair, also keep values that the shards without them may have deleted' },
   ],
   args: CONTAINER_ARGUMENTS,
   run: async (context) => (await import('../check.js')).run(context),

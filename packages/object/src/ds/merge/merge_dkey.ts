@@ -9,6 +9,7 @@ import { PartPacker } from '../ec/restore/packer.js';
 import type { DkeyHistory } from '../ec/restore/settled.js';
 import type { AkeyPlan } from './akey_plan.js';
 import { ByteComparison } from './compare_bytes.js';
+import { mayUndoDeletion } from './deleted_writes.js';
 import { planDkey, type DkeyPlan } from './dkey_plan.js';
 import { filledVersions } from './filled_versions.js';
 import { GroupReader, type ReadShard } from './group_reader.js';
@@ -39,9 +40,13 @@ export interface MergedDkey {
   /** See `ByteComparison`. */
   readonly isUnverified: boolean;
   readonly isRolledBack: boolean;
+  /** A repair has left it as it is: see `mayUndoDeletion`. */
+  readonly isAmbiguous: boolean;
   /** Nothing is visible, not even in a snapshot. */
   readonly isEmpty: boolean;
 }
+
+const AMBIGUOUS: MergedDkey = { changed: [], isLost: false, isUnverified: false, isRolledBack: false, isAmbiguous: true, isEmpty: false };
 
 /**
  * Gives each shard the visible versions and the punches of a dkey that it lacks, at their own epochs: see docs/merge.md. Idempotent.
@@ -69,6 +74,7 @@ class DkeyMerge {
   async run(): Promise<MergedDkey> {
     const comparison = new ByteComparison(this.reader.read);
     const plan = await (this.group.repairsUpTo === undefined ? this.planRestore() : this.planRepair(comparison));
+    if (this.group.repairsUpTo !== undefined && plan.akeys.some(mayUndoDeletion)) return AMBIGUOUS;
     const { isUndecided, isUnverified } = comparison;
     const { cut } = plan.dkey;
     // Parity shards are the witnesses on which a repeat relies, so they change last.
@@ -84,6 +90,7 @@ class DkeyMerge {
       isLost: isUndecided || plan.firstTorn !== undefined,
       isUnverified,
       isRolledBack: cut < EPOCH_MAX,
+      isAmbiguous: false,
       isEmpty,
     };
   }

@@ -18,6 +18,7 @@ export interface MergeCounts {
   repaired: number;
   unverified: number;
   lost: number;
+  ambiguous: number;
   rolledBack: number;
   /** Of those that were merged. */
   visible: number;
@@ -38,12 +39,15 @@ export async function mergeGroup(object: ObjectCalls, members: readonly GroupMem
     discardAfter: (shard, dkey, epoch) => object.discard(at(shard), epoch + 1n, dkey),
     deleteAkey: (shard, dkey, akey) => object.discard(at(shard), 0n, dkey, akey),
   };
-  const counts: MergeCounts = { repaired: 0, unverified: 0, lost: 0, rolledBack: 0, visible: 0, ranks: new Set() };
+  const counts: MergeCounts = { repaired: 0, unverified: 0, lost: 0, ambiguous: 0, rolledBack: 0, visible: 0, ranks: new Set() };
   await forEachLimit(dkeysOf(object, members, rules), DKEYS_IN_FLIGHT, async (dkey) => {
-    const { changed, isLost, isUnverified, isRolledBack, isEmpty } = await object.calls.patiently(() => mergeDkey(group, dkey));
+    const { changed, isLost, isUnverified, isRolledBack, isAmbiguous, isEmpty } = await object.calls.patiently(() =>
+      mergeDkey(group, dkey),
+    );
     if (isLost) counts.lost++;
     else if (changed.length > 0) counts.repaired++;
     if (isUnverified) counts.unverified++;
+    if (isAmbiguous) counts.ambiguous++;
     if (isRolledBack) counts.rolledBack++;
     if (!isEmpty) counts.visible++;
     for (const shard of changed) counts.ranks.add(at(shard).rank);
