@@ -44,6 +44,20 @@ describe('dmg system accept-rollback', () => {
     expect(accepted).toEqual([]);
   });
 
+  it('names a rank whose newer writes the pool lacks', async () => {
+    const PoolRollback = PoolRollbackResp.fromPartial({ state: 'current', ranks: [{ rank: 2, state: 'diverged' }] });
+    const { out } = await dmg({ ...system({ tank: [] }), PoolRollback }, 'system', 'accept-rollback');
+    expect(out).toMatch(/^Pool tank has continued from older images without rank 2.*reintegrate --ranks=2 tank\n$/s);
+  });
+
+  it('forces a pool only until it is reconciling', async () => {
+    const forced: boolean[] = [];
+    const PoolRollback = ({ force }: PoolRollbackReq) =>
+      PoolRollbackResp.fromPartial({ state: ['rolledBack', 'reconciling'][forced.push(force) - 1] ?? 'current' });
+    await dmg({ ...system({ tank: [] }), PoolRollback }, 'system', 'accept-rollback', '--force');
+    expect(forced).toEqual([true, true, false]);
+  });
+
   it('finishes the other pools when one lacks a rank, and then fails', async () => {
     const accepted: string[] = [];
     const pools = { stuck: ['unverified'], tank: ['rolledBack', 'reconciling', 'reconciling', 'current'] };

@@ -71,14 +71,17 @@ export const POOL_LEASE = defineRpc({
   reply: leaseReply,
 });
 
-/** POOL_LEASE, in which the requester also witnesses the replica: it gets the replica's `mark`, and sends the highest that it has got. */
+/**
+ * POOL_LEASE, in which the requester also witnesses the replica: it gets the replica's `mark`, and sends the highest that it has got.
+ * For `remembered` and `isDiverged`, see `Divergence`.
+ */
 export const POOL_LEASE_MUTUAL = defineRpc({
   ...pool,
   callers: 'servers',
   name: 'POOL_LEASE_MUTUAL',
   index: 107,
-  request: { ...leaseRequest, witnessed: f.u64 },
-  reply: { ...leaseReply, mark: f.u64 },
+  request: { ...leaseRequest, witnessed: f.u64, remembered: f.u64 },
+  reply: { ...leaseReply, mark: f.u64, isDiverged: f.bool },
 });
 
 const probed = { isVerified: f.bool, isRolledBack: f.bool, isLeaving: f.bool, stalled: f.nullable(f.str), unreachable: f.array(endpoint) };

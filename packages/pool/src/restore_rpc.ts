@@ -8,11 +8,15 @@ const image = {
   isVerified: f.bool,
   isRolledBack: f.bool,
   isFenced: f.bool,
+  /** See `Divergence`. */
+  isDiverged: f.bool,
   witnessed: marks,
   mapVersion: f.u32,
   /** When the storage last served the pool, and the version of its map then. */
   servedUntil: f.u64,
   servedVersion: f.u32,
+  /** `servedUntil` when its engine started; EPOCH_MAX if the storage was created or accepted since. */
+  startedFrom: f.u64,
   /** `placementOf` that map. */
   placement: f.u32,
   /** In that map, data is being copied to it. */
@@ -95,7 +99,7 @@ export const POOL_RESTORE_ACCEPT = defineRpc({
   name: 'POOL_RESTORE_ACCEPT',
   index: 112,
   callers: 'servers',
-  request: { pool: f.uuid, absentRanks: f.array(f.u32) },
+  request: { pool: f.uuid, absentRanks: f.array(f.u32), force: f.bool },
   reply: {},
 });
 

@@ -7,10 +7,12 @@ import { nameOf } from './faults.js';
 import { PLANTED_BUGS } from './planted_bugs.js';
 import { buildProgram } from './program.js';
 import { RareBranches } from './rare_branches.js';
-import { restoreScenario, systemScenario, type RunReport } from './scenario.js';
+import { runUndetectedRestore } from './restore/undetected.js';
+import { restoreScenario, systemScenario, type RunReport, type SystemOptions } from './scenario.js';
 
 const USAGE = `usage: node main.js [OPTION...] SEED|FIRST-LAST...
   --restore          restore servers from images, instead of the other faults
+  --undetected       with --restore: so that they serve before they detect it
   --log              print the logs of all hosts
   --branches         report the error branches that few seeds or none have reached
   --shrink RUNS      spend up to this many runs on removing faults from a failing schedule (default 0)
@@ -34,7 +36,7 @@ function parse() {
   try {
     return parseArgs({
       allowPositionals: true,
-      options: { restore: flag, log: flag, branches: flag, shrink: text, 'fault-seconds': text, plant: text },
+      options: { restore: flag, undetected: flag, log: flag, branches: flag, shrink: text, 'fault-seconds': text, plant: text },
     });
   } catch (error) {
     return refuse((error as Error).message);
@@ -59,17 +61,21 @@ function summaryOf(reports: readonly RunReport[]): string {
 const { values, positionals } = parse();
 if (positionals.length === 0) refuse('no seed was given');
 if (values.restore && values['fault-seconds'] !== undefined) refuse('--fault-seconds does not apply to --restore');
+if (values.undetected && !values.restore) refuse('--undetected requires --restore');
 const bug = values.plant === undefined ? undefined : (PLANTED_BUGS[values.plant] ?? refuse(`there is no bug "${values.plant}"`));
 const shrink = { runsMax: numberOf(values.shrink ?? '0') };
 const reports = new Map<number, RunReport>();
 let current = 0;
 const branches = values.branches ? await RareBranches.start() : undefined;
 const program = await buildProgram(bug);
-const system = (values.restore ? restoreScenario : systemScenario)(program, {
+const options: SystemOptions = {
   faultSecondsMax: values['fault-seconds'] === undefined ? undefined : numberOf(values['fault-seconds']),
   onLog: (line) => values.log && console.log(line),
   onReport: (report) => reports.set(current, report),
-});
+};
+const system = values.restore
+  ? restoreScenario(program, options, values.undetected ? runUndetectedRestore : undefined)
+  : systemScenario(program, options);
 const scenario: typeof system = {
   ...system,
   run: (simulation) => {

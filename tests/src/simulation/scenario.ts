@@ -43,13 +43,13 @@ export function systemScenario(program: SimProgram, { faultSecondsMax, onLog, on
 }
 
 /** Servers are restored from images; see `runRestore`. */
-export function restoreScenario(program: SimProgram, { onLog, onReport }: SystemOptions): Scenario<never> {
+export function restoreScenario(program: SimProgram, { onLog, onReport }: SystemOptions, restore = runRestore): Scenario<never> {
   return {
     name: 'restore',
     faults: () => [],
     async run(simulation) {
       const cluster = new Cluster(simulation, program, settingsOf(simulation.seed), onLog);
-      const counts = await failingOnRejections(simulation, () => runRestore(cluster));
+      const counts = await failingOnRejections(simulation, () => restore(cluster));
       onReport({ virtualMs: simulation.nowMs, faults: [], ...counts });
     },
   };

@@ -74,7 +74,13 @@ class Acceptance {
   private async runPool({ uuid, label }: PoolInfo): Promise<PoolOutcome> {
     const { client, context } = this;
     const outcome: PoolOutcome = { uuid, name: label || uuid };
-    const subject = this.subject(`Pool ${outcome.name}`, (dryRun) => this.whenServed(() => poolAcceptRollback(client, uuid, { dryRun })));
+    let force = context.options.force === true;
+    const subject = this.subject(`Pool ${outcome.name}`, async (dryRun) => {
+      const report = await this.whenServed(() => poolAcceptRollback(client, uuid, { dryRun, force }));
+      // An engine that restarts from now on does not start from an image.
+      if (report.state === 'reconciling') force = false;
+      return report;
+    });
     try {
       outcome.found = await this.verified(subject, true);
       const isRolledBack = outcome.found.state !== 'current';

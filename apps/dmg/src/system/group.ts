@@ -38,6 +38,7 @@ export const SYSTEM_GROUP: CliGroup = {
       description: 'bring servers that were restored from images to one state; safe to interrupt and repeat',
       options: [
         { flags: '--dry-run', description: 'show what is rolled back and what would be kept, and change nothing' },
+        { flags: '--force', description: 'the servers were last started from images that may be too close in time to be detected' },
         { flags: '--database-only', description: 'only the system database, so that a dry run can then examine the pools' },
         {
           flags: '--timeout <seconds>',

@@ -64,9 +64,10 @@ function risksOf({ state, ranks }: PoolRollbackResp): (string | null)[] {
 export function summaryText({ isDryRun, database, pools }: Outcome): string {
   const isRolledBack = database.state !== 'current' || pools?.some(({ found }) => found && found.state !== 'current');
   const isComplete = pools?.every(({ error }) => error === undefined);
-  const lines: string[] = [];
+  const diverged = (pools ?? []).flatMap(divergedLines);
+  const lines = [...diverged];
   if (!isRolledBack && !pools) lines.push('The system database is not rolled back');
-  if (!isRolledBack && isComplete) lines.push('Nothing is rolled back');
+  if (!isRolledBack && isComplete && diverged.length === 0) lines.push('Nothing is rolled back');
   if (isRolledBack && isDryRun) {
     if (!pools) lines.push(`Pools can be examined once the system database is accepted: ${COMMAND} --database-only`);
     return linesText([...lines, `Nothing was changed. To accept all rollbacks, which evicts the clients of these pools: ${COMMAND}`]);
@@ -85,6 +86,16 @@ const NEXT_STEPS = [
   '  daos container check POOL CONTAINER',
   '  daos filesystem check POOL CONTAINER    # POSIX containers',
 ];
+
+function divergedLines({ name, found }: PoolOutcome): string[] {
+  const ranks = found?.ranks.filter(({ state }) => state === 'diverged').map(({ rank }) => rank) ?? [];
+  if (ranks.length === 0) return [];
+  return [
+    `Pool ${name} has continued from older images without rank ${ranks.join()}, and lacks the newer writes there.`,
+    '  To return to them: restore all servers from their images again, and start the newest first',
+    `  To discard them: dmg pool reintegrate --ranks=${ranks.join()} ${name}`,
+  ];
+}
 
 function unhealthyLines(pool: PoolOutcome): string[] {
   const { names, isTruncated } = unhealthyOf(pool);

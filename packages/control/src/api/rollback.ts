@@ -22,11 +22,16 @@ export function databaseAcceptRollback(
   return client.callMs('DatabaseRollbackReq', DATABASE_ROLLBACK, { sys: client.sys, dryRun }, options);
 }
 
-/** Begins to reconcile the ranks of a pool, if any was restored. It is complete when a dry run reports `current`. Idempotent. */
+/** Begins to reconcile the ranks of a pool, if any was restored or with `force`. It is complete when a dry run reports `current`. Idempotent. */
 export function poolAcceptRollback(
   client: ControlClient,
   pool: string,
-  { dryRun, ...options }: AcceptRollbackOptions,
+  { dryRun, force = false, ...options }: AcceptRollbackOptions & { readonly force?: boolean },
 ): Promise<PoolRollbackResp> {
-  return client.callMs('PoolRollbackReq', POOL_ROLLBACK, PoolRollbackReq.fromPartial({ sys: client.sys, id: pool, dryRun }), options);
+  return client.callMs(
+    'PoolRollbackReq',
+    POOL_ROLLBACK,
+    PoolRollbackReq.fromPartial({ sys: client.sys, id: pool, dryRun, force }),
+    options,
+  );
 }

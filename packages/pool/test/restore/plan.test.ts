@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { EPOCH_MAX, MapOp, poolMapBuild, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
 import { StorageHistory } from '@daos/rdb';
 
+import { Divergence } from '../../src/ds/restore/divergence.js';
 import { ImageRecord, placementOf } from '../../src/ds/restore/image_record.js';
 import { keptReplica, mapOf, needsAcceptance, planRestore, tornContainers, type Survey } from '../../src/ds/restore/plan.js';
 import { PlanFile } from '../../src/ds/restore/plan_file.js';
@@ -17,7 +18,7 @@ const at = (seconds: number): bigint => BigInt(seconds) * 16_000_000_000n;
 const knowing = (map: PoolMap) => ({ mapVersion: map.version, servedVersion: map.version, placement: placementOf(map) });
 
 function current(seconds: number, changes: Partial<RankImage> = {}): RankImage {
-  const flags = { isVerified: true, isRolledBack: false, isFenced: false, isFilling: false };
+  const flags = { isVerified: true, isRolledBack: false, isFenced: false, isFilling: false, isDiverged: false, startedFrom: EPOCH_MAX };
   return { ...flags, ...knowing(MAP), servedUntil: at(seconds), witnessed: [], term: 3, log: { term: 3, index: seconds }, ...changes };
 }
 const old = (seconds: number, changes: Partial<RankImage> = {}) => current(seconds, { isRolledBack: true, ...changes });
@@ -71,6 +72,14 @@ describe('the plan of a restore', () => {
     expect(momentsOf(filling)).toEqual([at(100), 0n, EPOCH_MAX]);
   });
 
+  it('if forced, merges undetected images, and counts on each but the newest only up to its start', () => {
+    const close = surveyOf([100, 101, 102].map((seconds) => current(300, { startedFrom: at(seconds) })));
+    const forced = { ...close, force: true };
+    expect([close, forced, { ...surveyOf([current(9), current(9)]), force: true }].map(needsAcceptance)).toEqual([false, true, false]);
+    expect(momentsOf(forced)).toEqual([EPOCH_MAX, EPOCH_MAX, EPOCH_MAX]);
+    expect([torn(forced, 50), torn(forced, 102)]).toEqual([[], [0, 1]]);
+  });
+
   it('excludes an absent rank', () => {
     const survey = surveyOf([old(100), current(200)]);
     expect(mapOf(planRestore(survey)).disabledRanks()).toEqual([2]);
@@ -112,4 +121,28 @@ it('the record of an image, as version 0.3.0 stores it, changes only when the ra
   expect(record.read()).toEqual({ servedUntil: at(7), servedVersion: 1, isFilling: true, placement: 5 });
   record.advance(at(10));
   expect(record.read()).toEqual({ servedUntil: at(10), servedVersion: REBUILT.version, isFilling: false, placement: 1508027275 });
+});
+
+it('a divergence, as version 0.3.0 stores it, ends with the data, whatever late replies say', () => {
+  const peers = new Map([
+    [0, at(7)],
+    [0xffff_fffe, 1n],
+  ]);
+  const divergence = new Divergence(new StorageHistory({ write: async () => undefined }, { own: at(9), peers }, () => at(10)));
+  expect(divergence.isDiverged).toBe(true);
+  divergence.clear();
+  expect([divergence.reportedBy(0), divergence.isDiverged]).toEqual([false, false]);
+});
+
+it.each([
+  ['goes back to its image', MAP, 7],
+  ['keeps its time if it has served under another map', EXCLUDED, 20],
+])('a rank that detects its rollback after it has served %s', (_name, map, seconds) => {
+  const history = new StorageHistory({ write: async () => undefined }, { own: at(7), peers: new Map() }, () => at(10));
+  new ImageRecord(history, 1).follow(MAP);
+  const record = new ImageRecord(history, 1);
+  record.follow(map);
+  record.advance(at(20));
+  record.rewind();
+  expect([record.read().servedUntil, record.hasServedWithout(2, map)]).toEqual([at(seconds), map === EXCLUDED]);
 });

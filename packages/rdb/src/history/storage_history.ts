@@ -49,6 +49,11 @@ export class StorageHistory {
     return known;
   }
 
+  /** Replaces what is remembered of a peer, also with a lower mark. */
+  rewind(peer: number, mark: Epoch): void {
+    this.peers.set(peer, mark);
+  }
+
   /** Whether what a peer remembers shows that this storage has gone back. */
   isContradictedBy(witnessed: Epoch): boolean {
     return witnessed > this.lastOfEarlierRuns && (this.firstOfThisRun === undefined || witnessed < this.firstOfThisRun);

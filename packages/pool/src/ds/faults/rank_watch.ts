@@ -4,6 +4,7 @@ import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { systemClock, type Clock } from '@daos/gurt';
 
 import { POOL_DISCARDED, POOL_PROBE, type RankProbe } from '../../lease_rpc.js';
+import { POOL_RESTORE_SURVEY } from '../../restore_rpc.js';
 import type { Holder } from '../lease/grantor.js';
 import { processClockMs } from '../lease/terms.js';
 import type { PoolSystem } from '../system.js';
@@ -19,6 +20,8 @@ export interface RankWatch {
   ping(rank: number): Promise<ProbeFailure | undefined>;
   /** See `POOL_PROBE`. Undefined from a release without it. */
   probe(rank: number, peers: readonly number[]): Promise<RankProbe | undefined>;
+  /** See `Divergence`. */
+  isDiverged(rank: number): Promise<boolean>;
   discarded(rank: number): Promise<void>;
   /** Raises an event. */
   tell(text: string, isResolved: boolean): void;
@@ -43,6 +46,7 @@ export function rankWatchOf(system: PoolSystem, pool: Uuid): RankWatch {
         throw error;
       }
     },
+    isDiverged: (rank) => isDiverged(system, pool, rank),
     async discarded(rank) {
       await caller.call({ rank, tag: TAG_SYSTEM }, POOL_DISCARDED, { pool }, { timeoutMs: DISCARDED_TIMEOUT_MS });
     },
@@ -51,4 +55,15 @@ export function rankWatchOf(system: PoolSystem, pool: Uuid): RankWatch {
       raiseRas(xs, { id, type: RasType.INFO, severity: isResolved ? RasSeverity.NOTICE : RasSeverity.WARNING, msg, poolUuid: pool });
     },
   };
+}
+
+async function isDiverged(system: PoolSystem, pool: Uuid, rank: number): Promise<boolean> {
+  const input = { pool, mapVersion: system.lookup(pool).lease.mapVersion, witnessed: 0n, fences: false };
+  try {
+    return (await system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_SURVEY, input, { timeoutMs: PROBE_TIMEOUT_MS })).output
+      .isDiverged;
+  } catch (error) {
+    if (isDaosError(error, 'UNREG')) return false;
+    throw error;
+  }
 }

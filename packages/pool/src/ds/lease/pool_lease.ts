@@ -6,6 +6,7 @@ import { StorageHistory, type StorageState } from '@daos/rdb';
 
 import { POOL_LEASE, POOL_LEASE_MUTUAL, type LeaseGrant, type LeaseRenewal } from '../../lease_rpc.js';
 import { OwnFaults } from '../faults/own_faults.js';
+import { Divergence } from '../restore/divergence.js';
 import { ImageRecord } from '../restore/image_record.js';
 import { ChildOp, type LeaseArgs } from '../shard/child.js';
 import type { PoolMapRecord } from '../shard/storage.js';
@@ -24,6 +25,7 @@ export class PoolLease {
   readonly grantor = new LeaseGrantor();
   readonly faults: OwnFaults;
   readonly image: ImageRecord;
+  readonly divergence: Divergence;
   readonly startedMs = processClockMs();
   /** Of the map that all targets have. */
   mapVersion = 0;
@@ -42,6 +44,8 @@ export class PoolLease {
     const { xs } = system;
     this.faults = new OwnFaults(system, pool);
     this.image = new ImageRecord(history, xs.engine.rank);
+    if (history.state === 'current') this.image.accept();
+    this.divergence = new Divergence(history);
     this.holder = new LeaseHolder({
       clock: { monotonicMs: processClockMs, setTimer: (delayMs, run) => systemClock.setTimer(delayMs, run) },
       history,
@@ -73,6 +77,11 @@ export class PoolLease {
     return this.fenced ? 'rolledBack' : this.history.state;
   }
 
+  /** A reintegration must keep nothing of it. */
+  get isOutdated(): boolean {
+    return this.history.state === 'rolledBack' || this.divergence.isDiverged;
+  }
+
   get isFenced(): boolean {
     return this.fenced;
   }
@@ -89,9 +98,17 @@ export class PoolLease {
     if (this.history.state !== 'rolledBack' && this.history.isContradictedBy(witnessed)) this.rolledBack(witnessed);
   }
 
+  /** Whether a peer remembers a mark that this rank has lost, after the pool has continued without that peer. */
+  hasDivergedFrom(peer: number, remembered: Epoch): boolean {
+    if (!this.history.isContradictedBy(remembered)) return false;
+    const { map } = this.system.lookup(this.pool);
+    return map !== undefined && this.image.hasServedWithout(peer, map);
+  }
+
   /** Durably makes the storage current, whatever the peers remember. */
   async accept(): Promise<void> {
     this.history.accept();
+    this.image.accept();
     this.image.advance(this.system.xs.hlc.get());
     await this.history.advance();
   }
@@ -138,8 +155,9 @@ export class PoolLease {
 
   /** Serves POOL_DISCARDED. The service replica is as outdated as the data was. */
   async discarded(): Promise<void> {
-    if (this.history.state !== 'rolledBack') return;
+    if (!this.isOutdated) return;
     await this.system.services.stop(this.pool, { destroy: true });
+    this.divergence.clear();
     await this.accept();
     await this.renew();
   }
@@ -164,7 +182,8 @@ export class PoolLease {
       const { output, data } = await this.call(rank, { pool, wantsMap, ...renewal });
       const { service, mapVersion } = output;
       if (service) system.updateMap(pool, { ...service, mapVersion, map: Buffer.from(data) }).catch((error) => this.complain('map', error));
-      return output;
+      // Stopping would not bring the lost history back.
+      return this.hasDivergedFrom(rank, output.witnessed) ? { ...output, witnessed: 0n } : output;
     } catch (error) {
       if (Retry.isSilent(error)) system.peers.suspect(rank);
       throw error instanceof DaosError ? error : new DaosError('MISC', errorMessage(error));
@@ -177,8 +196,10 @@ export class PoolLease {
     const options = { timeoutMs: LEASE_MS / 2, signal: system.stopping.signal };
     if (rank === system.xs.engine.rank) return system.caller.call(to, POOL_LEASE, input, options);
     try {
-      const result = await system.caller.call(to, POOL_LEASE_MUTUAL, { witnessed: history.witnessed.get(rank) ?? 0n, ...input }, options);
+      const marks = { witnessed: history.witnessed.get(rank) ?? 0n, remembered: this.divergence.remembered(rank) };
+      const result = await system.caller.call(to, POOL_LEASE_MUTUAL, { ...marks, ...input }, options);
       history.witness(rank, result.output.mark);
+      if (result.output.isDiverged && this.divergence.reportedBy(rank)) this.diverged(rank);
       return result;
     } catch (error) {
       if (!isDaosError(error, 'UNREG')) throw error;
@@ -203,6 +224,7 @@ export class PoolLease {
   private rolledBack(witnessed: Epoch): void {
     const { system, pool, history } = this;
     const lost = history.mark > 0n && witnessed > history.mark ? ` by ${Math.ceil(hlcToMs(witnessed - history.mark) / 1000)} s` : '';
+    this.image.rewind();
     history.rolledBack().catch((error: unknown) => this.complain('mark', error));
     raiseRas(system.xs, {
       id: RasId.POOL_STORAGE_ROLLED_BACK,
@@ -213,6 +235,17 @@ export class PoolLease {
     });
     this.holder.announce();
     system.restores.detected(pool);
+  }
+
+  private diverged(peer: number): void {
+    void this.mark();
+    raiseRas(this.system.xs, {
+      id: RasId.POOL_STORAGE_ROLLED_BACK,
+      type: RasType.INFO,
+      severity: RasSeverity.ERROR,
+      msg: `the pool has continued from an old image of rank ${peer}, without the newer writes of this rank; see dmg system accept-rollback --dry-run`,
+      poolUuid: this.pool,
+    });
   }
 
   private complain(subject: 'map' | 'mark', error: unknown): void {

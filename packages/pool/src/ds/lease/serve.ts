@@ -24,19 +24,19 @@ export function serveLeases(system: PoolSystem): void {
     return system.lookup(pool).lease.grant(senderOf(POOL_LEASE.name, request), renewal, wantsMap);
   });
   caller.handle(POOL_LEASE_MUTUAL, (request) => {
-    const { pool, wantsMap, witnessed, ...renewal } = request.input;
+    const { pool, wantsMap, witnessed, remembered, ...renewal } = request.input;
     const { lease, map } = system.lookup(pool);
     const rank = senderOf(POOL_LEASE_MUTUAL.name, request);
     // An excluded rank is refilled anyway, so what it remembers must not stop the service.
     if (map && isInService(map, rank)) lease.judge(witnessed);
     const reply = lease.grant(rank, renewal, wantsMap);
-    return { ...reply, output: { ...reply.output, mark: lease.history.mark } };
+    return { ...reply, output: { ...reply.output, mark: lease.history.mark, isDiverged: lease.hasDivergedFrom(rank, remembered) } };
   });
   caller.handle(POOL_PROBE, async (request) => {
     checkServer(POOL_PROBE.name, request);
-    const { history, faults } = system.lookup(request.input.pool).lease;
+    const { history, faults, isOutdated } = system.lookup(request.input.pool).lease;
     const failures = await Promise.all(request.input.peers.map((rank) => system.peers.probe(rank)));
-    const state = { isVerified: history.state !== 'unverified', isRolledBack: history.state === 'rolledBack', isLeaving: system.isLeaving };
+    const state = { isVerified: history.state !== 'unverified', isRolledBack: isOutdated, isLeaving: system.isLeaving };
     const unreachable = failures.flatMap((failure) => (failure ? [{ rank: failure.rank, tag: failure.tag }] : []));
     return { output: { ...state, stalled: faults.report().stalled, unreachable } };
   });

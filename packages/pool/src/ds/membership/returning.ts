@@ -33,6 +33,7 @@ export async function prepareReturning(service: PoolService, change: TargetsChan
   const ranks = byRank(returning);
   await Promise.all(ranks.map(async ({ rank }) => service.duties?.sendMap(rank)));
   const outdated = await rolledBackRanks(service, ranks);
+  if (change.source === 'detection') for (const rank of outdated) await checkNotDiverged(service, rank);
 
   // an administrator's exclusion may have been for damaged storage, which an audit of object IDs would not notice
   const absent = absentTargets(map, absences);
@@ -79,6 +80,14 @@ async function rolledBackRanks(service: PoolService, ranks: readonly RankTargets
   };
   const verdicts = await Promise.all(ranks.map(({ rank }) => retrying(VERIFY_RETRY, () => isRolledBack(rank))));
   return ranks.filter((_, i) => verdicts[i]).map(({ rank }) => rank);
+}
+
+async function checkNotDiverged(service: PoolService, rank: number): Promise<void> {
+  if (!(await service.duties?.failures?.watch.isDiverged(rank))) return;
+  throw new DaosError(
+    'NO_PERM',
+    'it may have writes that the pool has lost in a restore from older images; reintegrating it discards them',
+  );
 }
 
 export function byRank(targets: readonly PoolTarget[]): Required<RankTargets>[] {

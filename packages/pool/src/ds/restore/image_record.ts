@@ -1,6 +1,6 @@
 import { crc32 } from 'node:zlib';
 
-import { ComponentStatus, poolMapTargetsOfRank, type Epoch, type PoolMap } from '@daos/common';
+import { ComponentStatus, EPOCH_MAX, poolMapTargetsOfRank, type Epoch, type PoolMap } from '@daos/common';
 import type { StorageHistory } from '@daos/rdb';
 
 import type { RankImage } from '../../restore_rpc.js';
@@ -20,17 +20,47 @@ export function placementOf(map: PoolMap): number {
  * advances both.
  *
  * It takes two slots among the marks of the peers, so it costs no flush. The rank's own slot has the time. `MAP_SLOT` has the map's version
- * in its upper half, then `FILLING`, then the placement. Both only rise.
+ * in its upper half, then `FILLING`, then the placement.
  */
 export class ImageRecord {
   private mapFacts = 0n;
   private isInService = false;
+  /** The record at the start of this run, unless the storage is known to be no image. */
+  private atStart: ReturnType<ImageRecord['read']> | undefined;
 
   constructor(
-    private readonly history: Pick<StorageHistory, 'mark' | 'witness' | 'witnessed'>,
+    private readonly history: Pick<StorageHistory, 'mark' | 'rewind' | 'witness' | 'witnessed'>,
     private readonly rank: number,
   ) {
     if (!history.witnessed.has(rank)) history.witness(rank, history.mark);
+    this.atStart = this.read();
+  }
+
+  /** See `RankImage`. */
+  get startedFrom(): Epoch {
+    return this.atStart?.servedUntil ?? EPOCH_MAX;
+  }
+
+  /** The storage is new, emptied or reconciled. */
+  accept(): void {
+    this.atStart = undefined;
+  }
+
+  /**
+   * The run began from an old image, which serving has not made newer. Under an unchanged map, its writes have reached all members of
+   * their groups, so preferring another image loses none of them.
+   */
+  rewind(): void {
+    if (this.atStart?.servedVersion === this.read().servedVersion) this.history.rewind(this.rank, this.atStart.servedUntil);
+  }
+
+  /** Whether the pool has excluded a peer during this run, and this rank has served since. */
+  hasServedWithout(peer: number, map: PoolMap): boolean {
+    if (!this.atStart || !this.isInService || isInService(map, peer)) return false;
+    const [first, last] = [this.atStart.servedVersion, this.read().servedVersion];
+    return poolMapTargetsOfRank(map, peer, ComponentStatus.DOWN | ComponentStatus.DOWNOUT).some(
+      ({ failSeq }) => first < failSeq && failSeq <= last,
+    );
   }
 
   /** The rank has this map. Storage without a record is taken to have served under its first. */

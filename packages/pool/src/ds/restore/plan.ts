@@ -9,6 +9,7 @@ import {
   hlcToMs,
   poolMapTargetsOfRank,
   poolMapUpdate,
+  type Epoch,
   type PoolTarget,
   type Uuid,
 } from '@daos/common';
@@ -25,6 +26,8 @@ import { placementOf } from './image_record.js';
 export interface Survey {
   readonly map: PoolMap;
   readonly images: ReadonlyMap<number, RankImage>;
+  /** The administrator states that the engines were last started from images, whatever they have detected. */
+  readonly force?: boolean;
 }
 
 /** Clients and absent ranks ignore maps and leaders below those of the lost history, so this many versions and terms are skipped. */
@@ -38,8 +41,17 @@ export function takesPart(map: PoolMap, rank: number): boolean {
   return poolMapTargetsOfRank(map, rank, UP | UPIN | DRAIN).length > 0;
 }
 
+/** In a forced survey, the ranks that may lack modifications from an epoch on, although no mark shows it: all but the newest. */
+export function suspectedRanks({ map, images, force }: Survey): Map<number, Epoch> {
+  const starts = [...images].flatMap(([rank, { startedFrom }]) => (force && takesPart(map, rank) ? [[rank, startedFrom] as const] : []));
+  const older = starts.sort(([, a], [, b]) => Number(b - a)).slice(1);
+  return new Map(older.filter(([, startedFrom]) => startedFrom < EPOCH_MAX));
+}
+
 /** False if the pool heals by itself: only excluded ranks are rolled back, and they leave the service its quorum. */
-export function needsAcceptance({ map, images }: Survey): boolean {
+export function needsAcceptance(survey: Survey): boolean {
+  const { map, images } = survey;
+  if (suspectedRanks(survey).size > 0) return true;
   const replicas = [...images.values()].filter(({ log }) => log);
   const rolledBack = replicas.filter(({ isRolledBack }) => isRolledBack).length;
   if (rolledBack > 0 && 2 * rolledBack >= replicas.length) return true;
@@ -72,11 +84,14 @@ function momentsOf(survey: Survey, map: PoolMap): RestorePlan['ranks'] {
   const isLatest = ({ isRolledBack, servedUntil }: RankImage): boolean => !isRolledBack && hlcToMs(newest - servedUntil) <= TOGETHER_MS;
   // A replica has witnessed all ranks, so one that it does not contradict has lost nothing, however early it stopped.
   const isWitnessed = serving.some((image) => image.log && isLatest(image));
+  const suspected = suspectedRanks(survey);
   return images.map(([rank, image]) => {
     const lacksNothing = image.servedUntil === newest || isLatest(image) || (isWitnessed && !image.isRolledBack);
     const moment = isPartial(image) ? 0n : lacksNothing ? EPOCH_MAX : image.servedUntil;
+    // Such close images have no certain order, so they keep one moment and are merged.
+    const certain = isPartial(image) ? 0n : (suspected.get(rank) ?? moment);
     // The epochs of modifications come from the clocks of other ranks.
-    const completeUntil = image.placement === placement && moment > HLC_EPSILON_DEFAULT ? moment - HLC_EPSILON_DEFAULT : 0n;
+    const completeUntil = image.placement === placement && certain > HLC_EPSILON_DEFAULT ? certain - HLC_EPSILON_DEFAULT : 0n;
     return { rank, moment, completeUntil };
   });
 }

@@ -6,13 +6,15 @@ import { RwLock } from '@daos/rsvc';
 
 import { POOL_RESTORE_ACCEPT, POOL_RESTORE_BEGIN, RESTORE_RPC_MS, type RestorePlan } from '../../restore_rpc.js';
 import type { PoolSystem } from '../system.js';
-import { keptReplica, needsAcceptance, planRestore, takesPart, withoutRanks, type Survey } from './plan.js';
+import { keptReplica, needsAcceptance, planRestore, suspectedRanks, takesPart, withoutRanks, type Survey } from './plan.js';
 import { PlanFile, planCodec } from './plan_file.js';
 import { RestoreLeader } from './restore_leader.js';
 import { surveyPool } from './survey.js';
 
 export interface RollbackOptions {
   readonly dryRun: boolean;
+  /** See `Survey`. */
+  readonly force?: boolean;
   /** Ranks that the administrator has given up (`AdminExcluded`). All others are waited for, since a silent one may have the newest data. */
   readonly absentRanks: readonly number[];
 }
@@ -20,7 +22,11 @@ export interface RollbackOptions {
 export interface PoolRollback {
   readonly state: 'current' | 'rolledBack' | 'reconciling';
   /** `imageTimeMs`: the wall-clock time at which the storage last served the pool, or 0. */
-  readonly ranks: { readonly rank: number; readonly state: 'current' | 'rolledBack' | 'absent'; readonly imageTimeMs: number }[];
+  readonly ranks: {
+    readonly rank: number;
+    readonly state: 'current' | 'rolledBack' | 'diverged' | 'absent';
+    readonly imageTimeMs: number;
+  }[];
   /** Whose service replica is kept. */
   readonly serviceRank: number;
   /** Why reconciling is being retried. */
@@ -48,32 +54,32 @@ export class PoolRestores {
     return this.leaderOf(pool) !== undefined;
   }
 
-  async accept(pool: Uuid, { dryRun, absentRanks }: RollbackOptions): Promise<PoolRollback> {
+  async accept(pool: Uuid, { dryRun, absentRanks, force = false }: RollbackOptions): Promise<PoolRollback> {
     const { system } = this;
-    const survey = await surveyPool(system, pool, { absentRanks, after: await surveyPool(system, pool, { absentRanks }) });
+    const survey = await surveyPool(system, pool, { absentRanks, force, after: await surveyPool(system, pool, { absentRanks }) });
     const report = reportOf(pool, survey);
     if (dryRun || report.state === 'current') return report;
     const rank = Math.min(
       ...[...survey.images].flatMap(([one, { mapVersion }]) => (mapVersion > 0 && takesPart(survey.map, one) ? [one] : [])),
     );
     const options = { timeoutMs: 3 * RESTORE_RPC_MS, signal: system.stopping.signal };
-    await system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_ACCEPT, { pool, absentRanks }, options);
+    await system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_ACCEPT, { pool, absentRanks, force }, options);
     return { ...report, state: 'reconciling' };
   }
 
   /** Serves POOL_RESTORE_ACCEPT. */
-  plan(pool: Uuid, absentRanks: readonly number[]): Promise<void> {
+  plan(pool: Uuid, absentRanks: readonly number[], force: boolean): Promise<void> {
     const { system } = this;
     const begin = async (rank: number, data: Uint8Array[]): Promise<void> => {
       const options = { data, timeoutMs: RESTORE_RPC_MS, signal: system.stopping.signal };
       await system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_BEGIN, { pool, absentRanks }, options);
     };
     return this.planning.write(async () => {
-      const first = await surveyPool(system, pool, { absentRanks });
+      const first = await surveyPool(system, pool, { absentRanks, force });
       const { state, serviceRank } = reportOf(pool, first);
       if (state === 'reconciling') await begin(serviceRank, []);
       if (state !== 'rolledBack') return;
-      const fenced = await surveyPool(system, pool, { absentRanks, after: first, fences: true });
+      const fenced = await surveyPool(system, pool, { absentRanks, force, after: first, fences: true });
       await begin(leadingRank(fenced) ?? keptReplica(fenced), [planCodec.encode(planRestore(fenced))]);
     });
   }
@@ -136,10 +142,17 @@ function leadingRank({ images }: Survey): number | undefined {
 
 function reportOf(pool: Uuid, survey: Survey): PoolRollback {
   const { map, images } = survey;
+  const suspected = suspectedRanks(survey);
   const ranks = map.ranks().map((rank): PoolRollback['ranks'][number] => {
     const image = images.get(rank);
-    const imageTimeMs = image?.servedUntil ? Number(hlcToUnixNs(image.servedUntil) / 1_000_000n) : 0;
-    return { rank, state: !image ? 'absent' : image.isRolledBack ? 'rolledBack' : 'current', imageTimeMs };
+    if (!image) return { rank, state: 'absent', imageTimeMs: 0 };
+    const time = suspected.get(rank) ?? image.servedUntil;
+    const imageTimeMs = time ? Number(hlcToUnixNs(time) / 1_000_000n) : 0;
+    return {
+      rank,
+      state: image.isDiverged ? 'diverged' : image.isRolledBack || suspected.has(rank) ? 'rolledBack' : 'current',
+      imageTimeMs,
+    };
   });
   const leader = leadingRank(survey);
   if (leader !== undefined) return { state: 'reconciling', ranks, serviceRank: leader, problem: images.get(leader)?.leading?.problem };

@@ -27,7 +27,7 @@ export function serveRestores(system: PoolSystem): void {
     return { output: imageOf(system, pool, replica), data: record && record.mapVersion > mapVersion ? [record.map] : [] };
   });
   caller.handle(POOL_RESTORE_ACCEPT, async ({ input }) => {
-    await restores.plan(input.pool, input.absentRanks);
+    await restores.plan(input.pool, input.absentRanks, input.force);
     return { output: {} };
   });
   caller.handle(POOL_RESTORE_BEGIN, async (request) => {
@@ -63,6 +63,8 @@ function imageOf(system: PoolSystem, pool: Uuid, replica: ReturnType<RdbReplica[
     isVerified: state !== 'unverified',
     isRolledBack: state === 'rolledBack',
     isFenced: lease.isFenced,
+    isDiverged: lease.divergence.isDiverged,
+    startedFrom: lease.image.startedFrom,
     ...lease.image.read(),
     witnessed: [...witnessed].map(([rank, mark]) => ({ rank, mark })),
     mapVersion: map?.version ?? 0,

@@ -10,11 +10,16 @@ export interface SurveyOptions {
   readonly absentRanks: readonly number[];
   /** An earlier survey. Each rank is judged by what all others remembered of it then. */
   readonly after?: Survey;
+  readonly force?: boolean;
   readonly fences?: boolean;
 }
 
 /** Asks all ranks of a pool, including those that only a newer map names. DER_UNREACH unless all that take part reply. */
-export async function surveyPool(system: PoolSystem, pool: Uuid, { absentRanks, after, fences = false }: SurveyOptions): Promise<Survey> {
+export async function surveyPool(
+  system: PoolSystem,
+  pool: Uuid,
+  { absentRanks, after, fences = false, force = false }: SurveyOptions,
+): Promise<Survey> {
   const known = after?.map ?? system.lookup(pool).map;
   if (!known) throw new DaosError('NONEXIST', `rank ${system.xs.engine.rank} has no map of pool ${pool}`);
   let map = known;
@@ -39,7 +44,7 @@ export async function surveyPool(system: PoolSystem, pool: Uuid, { absentRanks, 
     // DER_NONEXIST: its image is older than its membership.
     if (error.der !== 'NONEXIST' && (takesPart(map, rank) || after?.images.has(rank))) throw missing(pool, rank, error);
   }
-  return { map, images };
+  return { map, images, force };
 }
 
 function highestMarks(survey: Survey | undefined): Map<number, Epoch> {

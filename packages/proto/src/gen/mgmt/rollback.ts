@@ -40,6 +40,8 @@ export interface PoolRollbackReq {
   /** Set by the management service: the rank that is asked, and the ranks that an administrator has excluded. */
   rank: number;
   absentRanks: number[];
+  /** The engines were last started from images, even if they have not detected it. */
+  force: boolean;
 }
 
 export interface PoolRollbackResp {
@@ -57,7 +59,7 @@ export interface PoolRollbackResp {
 
 export interface PoolRollbackResp_Rank {
   rank: number;
-  /** "current", "rolledBack" or "absent". */
+  /** "current", "rolledBack", "absent", or "diverged": excluded, with writes that the pool has lost. */
   state: string;
   /** Unix time of the last state that its storage has; 0 if unknown. */
   imageTimeMs: number;
@@ -301,7 +303,7 @@ export const DatabaseRollbackResp_Replica: MessageFns<DatabaseRollbackResp_Repli
 };
 
 function createBasePoolRollbackReq(): PoolRollbackReq {
-  return { sys: "", id: "", dryRun: false, rank: 0, absentRanks: [] };
+  return { sys: "", id: "", dryRun: false, rank: 0, absentRanks: [], force: false };
 }
 
 export const PoolRollbackReq: MessageFns<PoolRollbackReq> = {
@@ -324,6 +326,9 @@ export const PoolRollbackReq: MessageFns<PoolRollbackReq> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.force !== false) {
+      writer.uint32(48).bool(message.force);
     }
     return writer;
   },
@@ -391,6 +396,14 @@ export const PoolRollbackReq: MessageFns<PoolRollbackReq> = {
 
             break;
           }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -413,6 +426,7 @@ export const PoolRollbackReq: MessageFns<PoolRollbackReq> = {
     message.dryRun = object.dryRun ?? false;
     message.rank = object.rank ?? 0;
     message.absentRanks = object.absentRanks?.map((e) => e) || [];
+    message.force = object.force ?? false;
     return message;
   },
 };
