@@ -82,7 +82,7 @@ describe('the health of a pool', () => {
     expect(assess({ map: mapOf(5), serviceRanks: [0, 1, 2, 3, 4], idleReplicas })).toMatchObject({
       degraded: true,
       failures: [2, 0, 1],
-      commands: ['dmg pool query tank', 'dmg pool drain --ranks=2 tank', 'dmg pool query tank'],
+      commands: ['dmg pool query tank', 'dmg system stop --ranks=2', 'dmg pool query tank'],
     });
   });
 

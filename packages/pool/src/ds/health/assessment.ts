@@ -174,8 +174,8 @@ function idleServiceReplicas({ idleReplicas, name }: HealthFacts): PoolProblem[]
       command: `dmg pool query ${name}`,
     })),
     ...stopped.map((rank) => ({
-      text: `the pool service replica on rank ${rank} does not run, see the engine's log; to replace it, drain and reintegrate the rank`,
-      command: `dmg pool drain --ranks=${rank} ${name}`,
+      text: `the pool service replica on rank ${rank} does not run; fix the cause in the engine's log, then stop and start the rank`,
+      command: `dmg system stop --ranks=${rank}`,
     })),
   ];
 }
