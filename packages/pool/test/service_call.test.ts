@@ -1,7 +1,7 @@
 import { f, type CallResult, type Endpoint, type RpcCaller, type RpcDef } from '@daos/cart';
 import { DaosError, Hlc, UUID_NIL, uuidGenerate } from '@daos/common';
 import { ManualClock } from '@daos/gurt/testing';
-import { LeaderSearch, dcRsvcCall, type ServicePeer } from '@daos/pool/dc';
+import { LeaderSearch, dcPoolConnect, dcRsvcCall, type DcSystem, type ServicePeer } from '@daos/pool/dc';
 import { defineServiceRpc, type ServiceReply, type ServiceRequest } from '@daos/pool/rpc';
 
 const ECHO = defineServiceRpc({
@@ -171,4 +171,20 @@ describe('call of a replicated service', () => {
       der: 'CANCELED',
     });
   });
+});
+
+it('a connection gives the service only the time that the lookup of the pool has left', async () => {
+  const now = jest.spyOn(performance, 'now').mockReturnValue(0);
+  const timeouts: unknown[] = [];
+  const call: RpcCaller['call'] = async (_to, _rpc, _input, options) => {
+    timeouts.push(options?.timeoutMs);
+    return { output: status('NO_PERM') as never, data: new Uint8Array(0) };
+  };
+  const findPool = async () => {
+    now.mockReturnValue(6000);
+    return { uuid: uuidGenerate(), label: 'tank', serviceRanks: [0] };
+  };
+  const system = { cart: { call }, hlc: new Hlc(), findPool, credential: async () => new Uint8Array(0) } as unknown as DcSystem;
+  await expect(dcPoolConnect(system, 'tank', { timeoutMs: 10_000 }).finally(() => now.mockRestore())).rejects.toThrow('DER_NO_PERM');
+  expect(timeouts[0]).toBeLessThanOrEqual(4000);
 });

@@ -4,7 +4,7 @@ import { POOL_CONNECT, POOL_LAYOUT_VERSION } from '../rpc.js';
 import { LeaderSearch } from './leader_search.js';
 import type { DcPool } from './pool.js';
 import { PoolHandle, type ConnectedPool } from './pool_handle.js';
-import { dcRsvcCall, isRetryable, type ServicePeer } from './service_call.js';
+import { TIMEOUT_MS_DEFAULT, dcRsvcCall, isRetryable, type ServicePeer } from './service_call.js';
 import type { DcOptions, DcSystem, FoundPool } from './system.js';
 
 export interface DcPoolConnectOptions extends DcOptions {
@@ -37,12 +37,14 @@ async function connect(
   { handle, flags }: { readonly handle: Uuid; readonly flags: number },
   options: DcOptions,
 ): Promise<ConnectedPool> {
+  const startMs = performance.now();
   const [found, credential] = await Promise.all([system.findPool(labelOrUuid, options), system.credential()]);
   const peer = servicePeer(system, found);
   const body = { flags, credential, bits: 0, layoutVersion: POOL_LAYOUT_VERSION };
+  const timeoutMs = Math.max(1, Math.ceil((options.timeoutMs ?? TIMEOUT_MS_DEFAULT) - (performance.now() - startMs)));
   // Told meanwhile: so somebody knows of the handle whenever this process is killed.
   const [answer] = await Promise.all([
-    dcRsvcCall(peer, POOL_CONNECT, handle, body, options),
+    dcRsvcCall(peer, POOL_CONNECT, handle, body, { ...options, timeoutMs }),
     system.notifyPoolConnect?.(found.uuid, handle),
   ]).catch(async (error: unknown) => {
     // without an answer there may be a handle all the same
