@@ -3,7 +3,7 @@ import { mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { messageCodec, f, type MessageOf } from '@daos/cart';
-import { DaosError, isPoolDirectory, isUuid, type Uuid } from '@daos/common';
+import { DaosError, diskError, isPoolDirectory, isUuid, type Uuid } from '@daos/common';
 import type { EngineInfo } from '@daos/engine';
 import { syncFolder } from '@daos/gurt';
 import { replaceReserved, reserveReplacement } from '@daos/native/internal';
@@ -139,7 +139,12 @@ export class PoolStorage {
   }
 
   async writeMap(pool: Uuid, record: PoolMapRecord): Promise<void> {
-    await replaceReserved(this.mapPath(pool), mapFileCodec.encode({ magic: MAP_FILE_MAGIC, layoutVersion: MAP_FILE_VERSION, ...record }));
+    await replaceReserved(
+      this.mapPath(pool),
+      mapFileCodec.encode({ magic: MAP_FILE_MAGIC, layoutVersion: MAP_FILE_VERSION, ...record }),
+    ).catch((error: unknown) => {
+      throw diskError(error, `cannot store the map of pool ${pool}`);
+    });
   }
 
   private mapPath(pool: Uuid): string {
