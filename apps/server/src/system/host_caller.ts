@@ -57,7 +57,8 @@ export class HostCaller {
         address === this.ownAddress
           ? await this.local(operation, request)
           : await this.transport.call(address, ranksMethod(operation), request, { timeoutMs: CALL_TIMEOUT_MS });
-      return response.results.map((result) => ({ ...result, addr: address }));
+      const omitted = members.filter(({ rank }) => operation === 'StartRanks' && !response.results.some((result) => result.rank === rank));
+      return [...response.results, ...omitted.map(withoutStorage)].map((result) => ({ ...result, addr: address }));
     } catch (error) {
       const msg = errorMessage(error);
       return members.map(({ rank }) => ({
@@ -70,6 +71,11 @@ export class HostCaller {
       }));
     }
   }
+}
+
+function withoutStorage({ rank, address }: Member): RankResult {
+  const msg = 'its server finds no storage of this rank: mount it, or if it is lost, run dmg storage format --replace';
+  return { rank, action: RANK_ACTIONS.StartRanks, errored: true, msg, state: 'errored', addr: address };
 }
 
 function ranksMethod(operation: RankOperation): UnaryMethod<RanksReq, RanksResp> {
