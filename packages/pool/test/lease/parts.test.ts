@@ -1,4 +1,4 @@
-import { poolMapBuild } from '@daos/common';
+import { UUID_NIL, poolMapBuild } from '@daos/common';
 
 import { listDoubts } from '../../src/ds/faults/doubts.js';
 import { planExclusions, type FaultFacts } from '../../src/ds/faults/exclusion_plan.js';
@@ -6,6 +6,7 @@ import { coverLinks } from '../../src/ds/faults/link_cover.js';
 import { findFaults } from '../../src/ds/faults/problems.js';
 import { LeaseGrantor } from '../../src/ds/lease/grantor.js';
 import { tally, type LeaseReply } from '../../src/ds/lease/tally.js';
+import { NO_LEASE, TargetLease } from '../../src/ds/lease/target_lease.js';
 import { rebuildHoldMs } from '../../src/ds/membership/rebuild_hold.js';
 import type { LeaseGrant, RankReport } from '../../src/lease_rpc.js';
 import { QUIET } from './lease_system.js';
@@ -42,6 +43,15 @@ it('the horizon is the oldest open transaction of any rank, and unknown until al
     10n,
     10n,
   ]);
+});
+
+it("a target's storage is current from its verification until a rollback, also without a lease", () => {
+  const lease = new TargetLease(UUID_NIL);
+  expect(lease.isCurrent).toBe(false);
+  lease.update({ ...NO_LEASE, storage: 'current' });
+  expect(lease.isCurrent).toBe(true);
+  lease.update({ ...NO_LEASE, storage: 'rolledBack', untilMs: Infinity, untilWallMs: Infinity });
+  expect(lease.isCurrent).toBe(false);
 });
 
 describe('stored formats', () => {
