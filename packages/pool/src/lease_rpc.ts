@@ -79,7 +79,7 @@ export const POOL_LEASE_MUTUAL = defineRpc({
   ...pool,
   callers: 'servers',
   name: 'POOL_LEASE_MUTUAL',
-  index: 107,
+  index: 113, // 107 in 0.3.0, with fewer fields
   request: { ...leaseRequest, witnessed: f.u64, remembered: f.u64 },
   reply: { ...leaseReply, mark: f.u64, isDiverged: f.bool },
 });

@@ -38,7 +38,7 @@ export type RankImage = MessageOf<typeof image>;
 export const POOL_RESTORE_SURVEY = defineRpc({
   ...pool,
   name: 'POOL_RESTORE_SURVEY',
-  index: 108,
+  index: 114, // 108 in 0.3.0, with fewer fields
   callers: 'servers',
   request: { pool: f.uuid, mapVersion: f.u32, witnessed: f.u64, fences: f.bool },
   reply: image,
@@ -97,7 +97,7 @@ export const POOL_RESTORE_RELEASE = defineRpc({
 export const POOL_RESTORE_ACCEPT = defineRpc({
   ...pool,
   name: 'POOL_RESTORE_ACCEPT',
-  index: 112,
+  index: 115, // 112 in 0.3.0, with fewer fields
   callers: 'servers',
   request: { pool: f.uuid, absentRanks: f.array(f.u32), force: f.bool },
   reply: {},

@@ -7,7 +7,7 @@ export const OBJ_REPAIR = defineRpc({
   name: 'OBJ_REPAIR',
   module: MODULE,
   version: VERSION,
-  index: 170,
+  index: 171, // 170 in 0.3.0, with fewer fields
   callers: 'anyone',
   request: { head, force: f.bool },
   reply: { ...answer, isDone: f.bool, repaired: f.u32, unverified: f.u32, lost: f.u32, ambiguous: f.u32, ranks: f.array(f.u32) },

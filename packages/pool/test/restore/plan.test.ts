@@ -123,7 +123,7 @@ it('the record of an image, as version 0.3.0 stores it, changes only when the ra
   expect(record.read()).toEqual({ servedUntil: at(10), servedVersion: REBUILT.version, isFilling: false, placement: 1508027275 });
 });
 
-it('a divergence, as version 0.3.0 stores it, ends with the data, whatever late replies say', () => {
+it('a divergence, as version 0.4.0 stores it, ends with the data, whatever late replies say', () => {
   const peers = new Map([
     [0, at(7)],
     [0xffff_fffe, 1n],

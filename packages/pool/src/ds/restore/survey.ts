@@ -57,6 +57,6 @@ function highestMarks(survey: Survey | undefined): Map<number, Epoch> {
 }
 
 function missing(pool: Uuid, rank: number, cause: DaosError): DaosError {
-  const remedy = cause.der === 'UNREG' ? 'upgrade it to 0.3.0' : `start it, or give its data up with dmg system exclude --ranks=${rank}`;
+  const remedy = cause.der === 'UNREG' ? 'upgrade it to 0.4.0' : `start it, or give its data up with dmg system exclude --ranks=${rank}`;
   return new DaosError('UNREACH', `pool ${pool} needs rank ${rank} (${cause.message}): ${remedy}`, { cause });
 }
