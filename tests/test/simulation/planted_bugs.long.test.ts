@@ -7,6 +7,7 @@ it.each([
   ['reports', [19, 11, 13, 20, 44, 77]],
   ['cancellation', [3, 1, 4, 5, 7, 10, 11, 12]],
   ['rollback', [67, 76, 101, 160, 237, 270]],
+  ['bound', [24, 19, 13]],
   ['reserve', [651, 1645, 1785]],
 ])(
   'the planted bug "%s" is noticed',
