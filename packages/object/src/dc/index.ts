@@ -25,7 +25,8 @@ export { NearIds } from './near_ids.js';
 export { DcObject, dcObjOpen } from './object.js';
 export { dcObjListAll } from './list/oids.js';
 export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjPunchSmall, dcTxPunchGroup } from './punch.js';
-export { dcObjQueryKey, type ObjQueryKeys, type ObjQueryResult } from './query.js';
+export { dcObjQueryKey } from './query.js';
+export type { ObjQueryKeys, ObjQueryResult } from './query_group.js';
 export { dcObjRepair, type ObjRepair } from './repair.js';
 export { OPERATION_TIMEOUT_MS, type ObjOptions } from './retry.js';
 export {

@@ -3,14 +3,19 @@ import { DaosError } from '@daos/common';
 
 import { BOUND_BYTES, BOUND_DKEY, BOUND_IOD, decodeBound, decodeChunk, encodeChunk } from '../../bound.js';
 import { TxOpKind } from '../../rpc.js';
-import { dcObjFetch } from '../fetch.js';
+import { askKeyHolders, type MemberRoute } from '../ec/members.js';
 import type { DcObject } from '../object.js';
 import type { ObjOptions } from '../retry.js';
+import { fetchFrom } from '../shard_fetch.js';
 import { operationOn, type TxOperation } from '../tx/operation.js';
 
 export async function fetchBound(obj: DcObject, options: ObjOptions): Promise<bigint> {
-  const [found] = await dcObjFetch(obj, BOUND_DKEY, [BOUND_IOD], [], options);
-  return decodeBound(found?.data);
+  const { erasure } = obj;
+  if (!erasure) return decodeBound((await fetchFrom(obj, BOUND_DKEY, [BOUND_IOD], [], options))[0]?.data);
+  const seen = [{ obj, group: obj.groupOf(BOUND_DKEY), dkey: BOUND_DKEY, iods: [BOUND_IOD] }];
+  const ask = (route: MemberRoute) => fetchFrom(obj, BOUND_DKEY, [BOUND_IOD], [], options, { route, seen, flags: 0 });
+  // The first reply is that of a parity shard, or else of cell 0.
+  return decodeBound((await askKeyHolders(obj, erasure, BOUND_DKEY, options, ask))[0]?.[0]?.data);
 }
 
 export function boundUpdate(obj: DcObject, bound: bigint): TxOperation {

@@ -3,7 +3,7 @@ import { QueryFlag } from '@daos/common';
 import { boundFor, decodeChunk } from '../../bound.js';
 import { forEachBounded } from '../bounded.js';
 import type { DcObject } from '../object.js';
-import { queryGroup } from '../query.js';
+import { queryGroup } from '../query_group.js';
 import type { ObjOptions } from '../retry.js';
 import { dcTxRun } from '../tx/run.js';
 import type { DcTx } from '../tx/tx.js';

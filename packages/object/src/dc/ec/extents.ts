@@ -1,7 +1,7 @@
 import { IodType, QueryFlag, type Epoch, type Recx } from '@daos/common';
 
 import type { DcObject } from '../object.js';
-import type { ObjQueryKeys, ObjQueryResult } from '../query.js';
+import type { ObjQueryKeys, ObjQueryResult } from '../query_group.js';
 import type { Erasure } from './erasure.js';
 import { askKeyHolders } from './members.js';
 import { askPicture, type PictureOptions } from './picture.js';

@@ -2,7 +2,7 @@ import { IodType } from '@daos/common';
 
 import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
-import { dcObjQueryKey } from '../query.js';
+import { queryGroup } from '../query_group.js';
 import type { ObjOptions } from '../retry.js';
 import { dcTxRun } from '../tx/run.js';
 import type { Erasure } from './erasure.js';
@@ -33,7 +33,7 @@ export async function listArray(
   const group = obj.groupOf(dkey);
   const seen = [{ obj, group, dkey, iods: [{ akey, type: IodType.ARRAY, recxs: [] }] }];
   const page = await listExtents(obj, erasure, dkey, akey, range, { ...options, seen }, (flags, keys) =>
-    dcObjQueryKey(obj, flags, keys, options),
+    queryGroup(obj, obj.groupOf(dkey), flags, keys, options),
   );
   if (page.items.length > 0 || range.anchor) return page;
   const [single] = await fetchCells(obj, dkey, [{ akey, type: IodType.SINGLE, size: 0, recxs: [] }], [], { ...options, sizeOnly: true });

@@ -115,7 +115,7 @@ export function askKeyHolders<T>(
   erasure: Erasure,
   dkey: Uint8Array,
   options: ObjOptions,
-  ask: (route: ReplicaRoute, cell: number) => Promise<T>,
+  ask: (route: MemberRoute, cell: number) => Promise<T>,
 ): Promise<readonly T[]> {
   const group = obj.groupOf(dkey);
   const askMember = (cell: number): Promise<T> => ask(new MemberRoute(obj, erasure, group, erasure.memberOf(dkey, cell)), cell);

@@ -2,7 +2,7 @@ import { QueryFlag, type Epoch, type Recx } from '@daos/common';
 
 import type { ReplicaRoute } from '../replicas.js';
 import type { DcObject } from '../object.js';
-import type { ObjQueryKeys, ObjQueryResult } from '../query.js';
+import type { ObjQueryKeys, ObjQueryResult } from '../query_group.js';
 import type { ObjOptions } from '../retry.js';
 import type { Erasure } from './erasure.js';
 import { askKeyHolders, askMembers } from './members.js';

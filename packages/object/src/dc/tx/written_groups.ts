@@ -3,7 +3,7 @@ import { isDaosError } from '@daos/common';
 
 import type { DcObject } from '../object.js';
 import { askGroups } from '../per_engine.js';
-import { queryGroup } from '../query.js';
+import { queryGroup } from '../query_group.js';
 import type { ObjOptions } from '../retry.js';
 import type { DcTx } from './tx.js';
 
