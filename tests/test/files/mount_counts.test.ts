@@ -124,7 +124,7 @@ const obstacle = mountObstacle();
       Buffer.allocUnsafeSlow = (size) => (size >= 1 << 20 && require('fs').appendFileSync(__dirname + '/buffers', '.'), allocate(size));`,
     );
     mounts.push(await mountAt(temp, join(temp.work, 'counted'), ['tank', 'home'], { NODE_OPTIONS: `--require ${preload}` }));
-    await shell(`dd if=/dev/zero of=default/large bs=1M count=48 status=none
+    await shell(`dd if=/dev/zero of=counted/large bs=1M count=48 status=none
       for i in $(seq 12); do dd if=counted/large iflag=nocache count=0; dd if=counted/large of=/dev/null bs=1M; done`);
     expect(Number(await shell('stat -c %s buffers'))).toBeLessThanOrEqual(72);
   });
