@@ -60,6 +60,7 @@ interface Addon {
   userNames(uid: number, gid: number): Promise<UserNames>;
   xattrList(path: Uint8Array): Uint8Array[];
   xattrGet(path: Uint8Array, name: Uint8Array): Uint8Array;
+  xattrGet(path: Uint8Array, name: Uint8Array, mayBeAbsent: true): Uint8Array | undefined;
   xattrSet(path: Uint8Array, name: Uint8Array, value: Uint8Array): void;
   xattrRemove(path: Uint8Array, name: Uint8Array): void;
   seekData(fd: number, offset: number): readonly [number, number];

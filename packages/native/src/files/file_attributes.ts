@@ -20,12 +20,7 @@ export function fileXattrs(path: Uint8Array): Map<string, Uint8Array> {
 
 /** One extended attribute; undefined when there is none of that name. */
 export function fileXattr(path: Uint8Array, name: string): Uint8Array | undefined {
-  try {
-    return addon().xattrGet(path, encodeByteText(name));
-  } catch (error) {
-    if ((error as NodeJS.ErrnoException).code === 'ENODATA') return undefined;
-    throw error;
-  }
+  return addon().xattrGet(path, encodeByteText(name), true);
 }
 
 export function setFileXattr(path: Uint8Array, name: string, value: Uint8Array): void {

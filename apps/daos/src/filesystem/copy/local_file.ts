@@ -1,5 +1,4 @@
-import { close, closeSync, ftruncate, ftruncateSync, write, writeSync } from 'node:fs';
-import type { FileHandle } from 'node:fs/promises';
+import { close, closeSync, fstatSync, ftruncate, ftruncateSync, read, readSync, write, writeSync } from 'node:fs';
 import { promisify } from 'node:util';
 
 import { nextFileData } from '@daos/native';
@@ -9,7 +8,10 @@ import { SparseFile, dataRuns } from './holes.js';
 
 /** File systems keep space in blocks of this size. */
 const HOLE_BYTES = 4096;
+/** Up to this size, a file is read faster than the thread pool is reached. */
+const SYNC_BYTES_MAX = 64 * 1024;
 
+const readAt = promisify(read);
 const writeAt = promisify(write);
 const truncateTo = promisify(ftruncate);
 const closeFile = promisify(close);
@@ -22,12 +24,16 @@ export interface OpenTarget {
 
 /** A file of this host, open for reading. */
 export class LocalSource implements SourceFile {
-  constructor(private readonly file: FileHandle) {}
+  constructor(
+    private readonly fd: number,
+    private readonly listedSize = Infinity,
+  ) {}
 
   async read(into: Uint8Array, offset: number): Promise<number> {
     let done = 0;
     while (done < into.length) {
-      const { bytesRead } = await this.file.read(into, done, into.length - done, offset + done);
+      const part = [this.fd, into, done, into.length - done, offset + done] as const;
+      const bytesRead = Math.max(this.listedSize, offset) <= SYNC_BYTES_MAX ? readSync(...part) : (await readAt(...part)).bytesRead;
       if (bytesRead === 0) break;
       done += bytesRead;
     }
@@ -35,15 +41,15 @@ export class LocalSource implements SourceFile {
   }
 
   async size(): Promise<number> {
-    return (await this.file.stat()).size;
+    return fstatSync(this.fd).size;
   }
 
   nextData(offset: number): number | undefined {
-    return nextFileData(this.file.fd, offset)?.[0];
+    return nextFileData(this.fd, offset)?.[0];
   }
 
-  close(): Promise<void> {
-    return this.file.close();
+  async close(): Promise<void> {
+    closeSync(this.fd);
   }
 }
 

@@ -1,5 +1,5 @@
 import { chmodSync, closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, unlinkSync } from 'node:fs';
-import { chmod, lchown, link, lstat, mkdir, open, opendir, readdir, readlink, symlink, unlink } from 'node:fs/promises';
+import { chmod, lchown, link, lstat, mkdir, opendir, readdir, readlink, symlink, unlink } from 'node:fs/promises';
 
 import { S_IFMT } from '@daos/dfs';
 import { physicalPath } from '@daos/dfs/links';
@@ -66,7 +66,7 @@ export class LocalFolder implements TreeFolder {
 
   async openSource(node: TreeNode): Promise<SourceFile> {
     // What was a file may be a FIFO by now.
-    return new LocalSource(await open(this.child(node.name), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK));
+    return new LocalSource(openSync(this.child(node.name), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK), node.size);
   }
 
   readLink(node: TreeNode): Promise<Buffer> {
@@ -226,7 +226,7 @@ export class LocalFolder implements TreeFolder {
 }
 
 async function nodeAt(path: string, name: Buffer): Promise<TreeNode | undefined> {
-  const stats = await lstat(encodeByteText(path), { bigint: true }).catch(ignore('ENOENT'));
+  const stats = unless(['ENOENT'], () => lstatSync(encodeByteText(path), { bigint: true }));
   if (!stats) return undefined;
   const mode = Number(stats.mode);
   const isLinked = stats.nlink > 1n && !stats.isDirectory();

@@ -59,13 +59,14 @@ Napi::Value XattrList(const Napi::CallbackInfo& info) {
   return list;
 }
 
-// xattrGet(path, name): value
+// xattrGet(path, name, mayBeAbsent): value
 Napi::Value XattrGet(const Napi::CallbackInfo& info) {
   const std::string path = Text(info[0]);
   const std::string name = Text(info[1]);
   std::vector<char> value;
   const int failed =
       ReadAll(value, [&](char* data, size_t size) { return lgetxattr(path.c_str(), name.c_str(), data, size); });
+  if (failed == ENODATA && info[2].ToBoolean().Value()) return info.Env().Undefined();
   if (failed != 0) throw ErrnoError(info.Env(), failed, "lgetxattr");
   return Napi::Buffer<char>::Copy(info.Env(), value.data(), value.size());
 }
