@@ -1,5 +1,7 @@
 import type { TxState } from '@daos/client';
 import { DaosError, type DerName } from '@daos/common';
+import { systemClock } from '@daos/gurt';
+import { jest } from '@jest/globals';
 
 import { CommitWriter } from '../src/vfs/store/commit_writer.js';
 import type { ContainerStore } from '../src/vfs/store/container_store.js';
@@ -46,4 +48,16 @@ it.each<[string, DerName, TxState, string]>([
 
 it('the transaction of a commit is not resent when access is revoked', async () => {
   expect(await committed([['NO_HDL', 'committing']], true)).toBe('write commit: NO_HDL');
+});
+
+it('an outage does not use up the time for restarts, but conflicts do', async () => {
+  let nowMs = 0;
+  const clock = jest.spyOn(systemClock, 'monotonicMs').mockImplementation(() => (nowMs += 40_000));
+  const conflict: [DerName, TxState] = ['TX_RESTART', 'failed'];
+  try {
+    expect(await committed([conflict, ['TIMEDOUT', 'committing'], conflict])).toMatch(/: 7$/);
+    expect(await committed([conflict, conflict])).toMatch(/: TX_RESTART$/);
+  } finally {
+    clock.mockRestore();
+  }
 });

@@ -72,12 +72,16 @@ export class CommitWriter {
   private async transact(body: (tx: Transaction) => Promise<void>, options: TxOptions): Promise<Epoch> {
     const { store } = this;
     const tx = await store.fs.container.txOpen(options);
-    const endMs = systemClock.monotonicMs() + RESTARTS_MS;
+    // Counted from the first restart since the last outage, which is no sign of a conflict.
+    let endMs: number | undefined;
     // A target charges the quota only for a transaction that it has not applied.
     const isOpen = (error: unknown): boolean => tx.state === 'committing' && !isDaosError(error, 'EP_OLD', 'TX_ID_REUSED', 'QUOTA_LIMIT');
     let reopening: Promise<void> | undefined;
     // Other clients wait for its leases on the targets that do reply. New sessions end those, and fence it unless it was applied.
-    const onDelay = (): void => void (reopening ??= store.leases.reopen());
+    const onDelay = (): void => {
+      reopening ??= store.leases.reopen();
+      endMs = undefined;
+    };
     try {
       for (;;) {
         try {
@@ -87,6 +91,7 @@ export class CommitWriter {
           return tx.epoch;
         } catch (error) {
           if (isDaosError(error, 'TX_ID_REUSED')) throw new DaosError('EP_OLD', error.detail, { cause: error });
+          endMs ??= systemClock.monotonicMs() + RESTARTS_MS;
           if (tx.state !== 'failed' || systemClock.monotonicMs() >= endMs) throw error;
         }
         await tx.restart();
