@@ -47,7 +47,11 @@ const LIMITS: readonly SourceChange[] = [
   },
   { file: 'cart/dist/src/call/deadline_timer.js', from: 'TICK_MS = 20', to: 'TICK_MS = 100' },
   // All simulated targets share one registry.
-  { file: 'pool/dist/src/ds/shard/pool_metrics.js', from: 'addEphemeralDirectory(directory)', to: 'addEphemeralDirectory(directory, 4096)' },
+  {
+    file: 'pool/dist/src/ds/shard/pool_metrics.js',
+    from: 'addEphemeralDirectory(directory)',
+    to: 'addEphemeralDirectory(directory, 4096)',
+  },
 ];
 /** Imported on demand, for logs and metrics in other formats. */
 const UNUSED = ['pino', 'prom-client', 'yaml'];

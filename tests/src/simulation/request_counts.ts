@@ -16,7 +16,10 @@ import { NO_KERNEL, NO_TIMES, withFile } from './workloads/files.js';
 export type Cost = [requests: number, participants: number];
 /** `warm` uses the directory, so that the client has it cached and leased. */
 type Count = (operation: string, work: () => unknown, warm?: () => Promise<unknown>) => Promise<void>;
-type DfsLibrary = { dfsContCreate: typeof dfsContCreate; dfsMount: typeof dfsMount };
+interface DfsLibrary {
+  dfsContCreate: typeof dfsContCreate;
+  dfsMount: typeof dfsMount;
+}
 
 const MIB = 1024 * 1024;
 const RUN_MS_MAX = 120_000;
