@@ -73,7 +73,7 @@ describe('write fence', () => {
     }>);
     let finish = (): void => undefined;
     const make = (): Promise<void> => new Promise((resolve) => (finish = resolve));
-    const written = write.run({ make, answer: () => 'written' } as never);
+    const written = write.run({ make, modifies: [], answer: () => 'written' } as never);
     let isSettled = false;
     const settled = target.writes.settled().then(() => (isSettled = true));
     await new Promise(setImmediate);
