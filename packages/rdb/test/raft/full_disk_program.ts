@@ -32,3 +32,11 @@ for (let index = 1; index <= ENTRIES; index++) {
 }
 process.stdout.write(String(disk.load(0).entries.at(-1)?.index));
 await disk.close();
+
+// A replica that has fallen behind gets a snapshot first thing after its start.
+for (const index of [2 * ENTRIES, 3 * ENTRIES]) {
+  disk = await RaftDisk.open(options, checkpoint);
+  await disk.checkpointed((checkpoint = await disk.reset({ index, term: 1, members: ['a'] })));
+  await disk.close();
+  ballast.topUp();
+}

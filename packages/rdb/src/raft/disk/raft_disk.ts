@@ -12,7 +12,7 @@ import { Segment } from './segment.js';
 const SEGMENT_BYTES = 2 * 1024 * 1024;
 /** Blocks reserved for a file, relative to that size: its last record extends beyond it. */
 const RESERVE_FACTOR = 9 / 8;
-/** Number of a file that was never one of the log. */
+/** Number of the file that no checkpoint needs, so that it can be used right after a restart. */
 const SPARE = 0;
 
 export interface RaftDiskOptions {
@@ -73,7 +73,8 @@ export class RaftDisk {
       throw error;
     }
     const live = new Set(disk.segments.map(({ number }) => disk.nameOf(number)));
-    disk.unused = names.filter((name) => !live.has(name));
+    disk.spare = names.find((name) => name === disk.nameOf(SPARE));
+    disk.unused = names.filter((name) => !live.has(name) && name !== disk.spare);
     return disk;
   }
 
@@ -133,8 +134,9 @@ export class RaftDisk {
     this.segments = this.segments.filter(({ number }) => number >= segment);
     for (const old of needless) await old.close();
     for (const name of [...needless.map(({ number }) => this.nameOf(number)), ...this.unused.splice(0)]) {
-      if (this.spare === undefined) this.spare = name;
+      if (this.spare === undefined) await this.options.folder.rename(name, this.nameOf(SPARE));
       else await this.options.folder.remove(name);
+      this.spare = this.nameOf(SPARE);
     }
     await this.prepareSpare();
   }
