@@ -280,6 +280,19 @@ describe('the life of a transaction', () => {
     expect(await get(obj, 'd', other)).toBe('v');
   });
 
+  it('fails when the pool map changes while its last read is retried', async () => {
+    let reads = 0;
+    const system: ScriptedCont = new ScriptedCont((asked) => {
+      if (asked.name !== 'OBJ_FETCH' || ++reads !== 2) return found(asked);
+      system.changeMap(2);
+      return error('TIMEDOUT');
+    });
+    const [obj, tx] = [system.open(), new DcTx(system.cont, { readOnly: true })];
+    await get(obj, 'd', tx);
+    await expect(get(obj, 'e', tx)).rejects.toThrow(/DER_TX_RESTART.*version 1, now 2/);
+    expect([reads, tx.state]).toEqual([3, 'failed']);
+  });
+
   it('does not let a resend under a newer pool map pass the check of what it has read under the old one', async () => {
     const system: ScriptedCont = new ScriptedCont((asked, count) => {
       if (asked.name !== 'OBJ_CPD' || count > 1) return found(asked);

@@ -122,9 +122,11 @@ export class DcTx {
       }
       const first = this.readEpoch === 0n ? await this.chooseEpoch(call) : undefined;
       const result = first ?? (await callRetrying(this.callAtEpoch(call)));
+      if (!first) this.checkMap();
       if (!this.options.readOnly) this.note(seen(result.output));
       return result;
     } catch (error) {
+      if (isDaosError(error, 'NONEXIST')) this.checkMap();
       if (isDaosError(error, 'TX_RESTART')) this.current = 'failed';
       else if (isDaosError(error, 'NONEXIST') && !this.options.readOnly) this.note(seen(undefined));
       throw error;
@@ -305,6 +307,11 @@ export class DcTx {
       throw new DaosError('NO_PERM', 'transaction conflict: data that it read has changed; call restart() and retry');
     }
     if (this.current !== 'open') throw new DaosError('NO_PERM', `the transaction is ${this.current}`);
+    this.checkMap();
+  }
+
+  /** Also after a read, whose retry may have used a newer map: the shards of another map need not have the same past. */
+  private checkMap(): void {
     const { version } = this.cont.pool.map;
     this.mapVersion ??= version;
     if (this.mapVersion === version) return;
