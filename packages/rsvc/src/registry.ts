@@ -89,11 +89,16 @@ export class RsvcRegistry<L extends RsvcLeader> {
     return this.change(id, () => this.end(id, options));
   }
 
-  /** Where the log of this rank's replica ends, whether it runs or not. Undefined without a replica. */
+  /** Where the log of this rank's replica ends, whether it runs or not. Undefined without one, or with a file that `create` would replace. */
   logEnd(id: Uuid): Promise<ReturnType<RdbReplica['logEnd']> | undefined> {
     return this.change(id, async () => {
       const path = this.kind.locate(id);
-      return this.services.get(id)?.rdb.logEnd() ?? (RdbReplica.exists(path) ? RdbReplica.glance({ path, uuid: id }) : undefined);
+      const running = this.services.get(id);
+      if (running || !RdbReplica.exists(path)) return running?.rdb.logEnd();
+      return RdbReplica.glance({ path, uuid: id }).catch((error: unknown) => {
+        if (!isDaosError(error, 'DF_INVAL')) throw error;
+        return undefined;
+      });
     });
   }
 
