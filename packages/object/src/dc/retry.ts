@@ -30,6 +30,8 @@ export interface ObjOptions {
 export const OPERATION_TIMEOUT_MS = 60_000;
 /** One attempt waits at least so long, so that a slow answer is not asked for again too early. */
 const ATTEMPT_TIMEOUT_MS_MIN = 20_000;
+/** A modification is resent while targets still remember its ID. The limit grows with each attempt, for the sake of slow links. */
+const RESEND_MS_MAX = 60_000;
 /** A map refresh that takes longer gives way to the next attempt: the target may be there although the service is not. */
 const REFRESH_TIMEOUT_MS = 5000;
 /** The management service may be electing a leader, which must not hold up I/O. */
@@ -252,7 +254,8 @@ class Attempts<Req, Rep extends ObjAnswer> {
     const { endpoint, route, head } = sent;
     const { signal } = call.options;
     const { cart, meter } = call.obj.cont.pool.system;
-    const timeoutMs = Math.round(Math.min(this.leftMs(), Math.max(ATTEMPT_TIMEOUT_MS_MIN, this.totalMs / 3)));
+    const resendMs = call.write ? RESEND_MS_MAX * (1 + this.failures) : Infinity;
+    const timeoutMs = Math.round(Math.min(this.leftMs(), resendMs, Math.max(ATTEMPT_TIMEOUT_MS_MIN, this.totalMs / 3)));
     if (call.write && !signal?.aborted) sent.deadlineMs = performance.now() + timeoutMs;
     let unwatch: (() => void) | undefined;
     const onStart = route?.watch && ((cancel: (error: DaosError) => void) => void (unwatch = route.watch?.(cancel)));
