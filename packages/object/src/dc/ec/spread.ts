@@ -31,18 +31,14 @@ export function spreadOperations(operations: readonly TxOperation[], scratch: Sc
 
 /** Where an operation on an object with erasure code is done. Throws DER_IO when too many members are not in service. */
 export function placesWithCells(operation: TxOperation, places: readonly ShardPlace[]): readonly ShardPlace[] {
-  const { obj, members, dkey } = operation;
+  const { obj, members } = operation;
   const erasure = obj.erasure as Erasure;
   erasure.checkWritable(places, obj.subject);
   if (!isReading(operation)) {
     return places.filter((place) => place.shard >= 0 && (!members || members.includes(erasure.memberAt(place))));
   }
-  const readable = places.filter(isReadable);
-  if (!dkey) return readable;
-  // each modification of a dkey reaches all of its shards of parity
-  const holders = erasure.membersOf(dkey, erasure.parityCells);
-  const parity = readable.filter((place) => holders.includes(erasure.memberAt(place)));
-  return parity.length > 0 ? parity : readable;
+  // The parity shards see every modification of a dkey, but the transaction commits without their votes if they are all excluded.
+  return places.filter(isReadable);
 }
 
 function spreadUpdate(erasure: Erasure, operation: TxOperation, isEncoded: IsEncoded, scratch: Scratch): TxOperation[] {
