@@ -50,7 +50,8 @@ export function dfsReadTimes(superblock: ObjectId, walk: Walk): Promise<void> {
 export async function dfsWriteTimes(container: Container, { directory, entries }: DirectoryTimes, signal: AbortSignal): Promise<void> {
   const object = container.objOpen(directory);
   const names = entries.map(({ name }) => name);
-  const stored = await object.fetchMany(names, FILE_IODS, { signal });
+  // A transaction waits for the commits that have just written these entries. A plain read would retry each entry on its own.
+  const stored = await container.runTx((tx) => object.fetchMany(names, FILE_IODS, { signal, tx }), { signal, readOnly: true });
   const epochs = await maxEpochsOf(entries, { container, signal });
   await container.runTx(
     (tx) =>
