@@ -49,7 +49,7 @@ export async function statPath(dfs: Dfs, path: PathLike, follow: boolean): Promi
   }));
 }
 
-/** The inode at a path, without a look at its data. */
+/** The inode at a path, without reading its data. */
 export async function inodeAt(dfs: Dfs, path: PathLike, follow: boolean): Promise<Inode> {
   return (await dfs.entries.find(absolute(path), 'stat', follow ? TARGET : ENTRY)).found.inode;
 }
