@@ -170,6 +170,22 @@ describe.each(['S32', 'RP_2G32', 'EC_2P1G32'])('a bounded array of class %s', (c
   });
 });
 
+it.each([1, 2, 3])('finds a last chunk that the array has had, when it is truncated into a hole before request %d', async (nth) => {
+  const obj = create('S12');
+  await write(obj, 5n);
+  const { system: attached } = obj.cont.pool;
+  const truncate = (tx: DcTx) => Promise.all([dcObjPunchDkey(obj, encodeChunk(5n), { tx }), write(obj, 1n, { tx })]);
+  let requests = 0;
+  let truncation: Promise<unknown> | undefined;
+  const call: typeof attached.cart.call = async (...args) => {
+    if (++requests >= nth) await (truncation ??= dcTxRun(obj.cont, truncate));
+    return attached.cart.call(...args);
+  };
+  const pool = Object.create(obj.cont.pool, { system: { value: { ...attached, cart: { call } } } }) as typeof obj.cont.pool;
+  expect([1n, 5n]).toContain(await lastChunk(dcObjOpen({ ...obj.cont, pool }, obj.oid, { writable: false })));
+  expect(await lastChunk(obj)).toBe(1n);
+});
+
 it('restores a bound that was lost with the first group', async () => {
   const obj = create('S12');
   await write(obj, 5n);

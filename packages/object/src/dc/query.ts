@@ -4,8 +4,9 @@ import { BOUND_DKEY, FIRST_BOUND, FIRST_DKEY, encodeChunk } from '../bound.js';
 import { dcObjDkeysFrom } from './list/ascending.js';
 import type { DcObject } from './object.js';
 import { askGroups } from './per_engine.js';
-import { queryFirstGroup, queryGroup, type ObjQueryKeys, type ObjQueryResult } from './query_group.js';
+import { queryFirstGroup, queryGroup, type FirstGroupResult, type ObjQueryKeys, type ObjQueryResult } from './query_group.js';
 import type { ObjOptions } from './retry.js';
+import { dcTxRun } from './tx/run.js';
 import { checkAkey, checkDkey } from './validate.js';
 
 /**
@@ -23,12 +24,24 @@ export async function dcObjQueryKey(
   checkQuery(obj, flags, keys);
   const everywhere = flags === 0 || (flags & QueryFlag.DKEY) !== 0;
   if (!everywhere && keys.dkey) return queryGroup(obj, obj.groupOf(keys.dkey), flags, keys, options);
-  return obj.isBounded ? queryBounded(obj, flags, keys, options) : queryGroups(obj, obj.groupsWithin(), flags, keys, options);
+  const first = obj.isBounded ? await queryFirstGroup(obj, flags, keys, options) : undefined;
+  if (first?.bound === FIRST_BOUND) return first.found;
+  if (flags !== 0 && !options.tx && options.epoch === undefined && (obj.erasure || obj.groupsWithin().length > 1)) {
+    // Shards that reply at different epochs could add up to a last key that the object never had.
+    const { signal, timeoutMs } = options;
+    return dcTxRun(obj.cont, (tx) => dcObjQueryKey(obj, flags, keys, { ...options, tx }), { readOnly: true, signal, timeoutMs });
+  }
+  return first ? queryBeyond(obj, first, flags, keys, options) : queryGroups(obj, obj.groupsWithin(), flags, keys, options);
 }
 
-async function queryBounded(obj: DcObject, flags: number, keys: ObjQueryKeys, options: ObjOptions): Promise<ObjQueryResult> {
-  const { found, bound } = await queryFirstGroup(obj, flags, keys, options);
-  if (bound === FIRST_BOUND) return found;
+/** Adds the other groups within the bound. */
+async function queryBeyond(
+  obj: DcObject,
+  { found, bound }: FirstGroupResult,
+  flags: number,
+  keys: ObjQueryKeys,
+  options: ObjOptions,
+): Promise<ObjQueryResult> {
   const isMax = (flags & QueryFlag.MAX) !== 0;
   const first = obj.groupOf(FIRST_DKEY);
   const groups = obj.groupsWithin(bound).filter((group) => obj.erasure !== undefined || group !== first);

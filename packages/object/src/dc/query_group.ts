@@ -25,13 +25,18 @@ export interface ObjQueryResult {
   readonly maxEpoch: Epoch;
 }
 
+export interface FirstGroupResult {
+  readonly found: ObjQueryResult;
+  readonly bound: bigint;
+}
+
 /** With erasure coding it asks only the holders of the first chunk, so the result counts only if there is no other. */
 export async function queryFirstGroup(
   obj: DcObject,
   flags: number,
   { akey }: ObjQueryKeys,
   options: ObjOptions,
-): Promise<{ found: ObjQueryResult; bound: bigint }> {
+): Promise<FirstGroupResult> {
   const { erasure } = obj;
   const group = obj.groupOf(FIRST_DKEY);
   const { dataCells = 0, cellRecords = 0 } = erasure?.stripes.shape ?? {};

@@ -153,12 +153,16 @@ export class Loader {
     const reads = nodes.map((node) => cache.beginContentRead(node));
     const leases = nodes.map(({ lease }) => lease as ObjectLease);
     const states = await cache.leases.acquire(leases, level, insists);
-    reads.forEach((read, i) => {
-      const state = states[i];
+    const unknown: Node[] = [];
+    for (const [i, read] of reads.entries()) {
+      const [{ node }, state] = [read, states[i]];
       const isLeased = state?.heldSince === (leases[i] as ObjectLease).heldSince && state.heldSince !== Infinity;
-      cache.installContent(read, state && store.contentOf(read.node.inode, state), isLeased);
-    });
-    return nodes.filter((_, i) => !states[i]);
+      // Without a lease, a file may have changed between the replies of two groups.
+      const isConsistent = state && (isLeased || state.groups.size === 1 || node.directory !== undefined);
+      cache.installContent(read, isConsistent ? store.contentOf(node.inode, state) : undefined, isLeased);
+      if (!isConsistent) unknown.push(node);
+    }
+    return unknown;
   }
 
   /** What the listing that began at `at` has not seen does not exist, unless this client has created it since. */
