@@ -97,7 +97,10 @@ function fullDisksOf(seed: number, settings: Settings, others: readonly Fault[])
   const fullAt = Math.floor(endMs * random.next() ** 4);
   const at = fullAt + 1 + random.below(endMs - fullAt);
   const processes = serverNames(settings).filter((_, rank) => settings.fullDisks === 'all' || rank === one);
-  const restarted = random.below(2) === 0 ? processes : [processes[one % processes.length] ?? ''];
+  const chosen = random.below(2) === 0 ? processes : [processes[one % processes.length] ?? ''];
+  // A restart may get its rank excluded, and a full disk cannot be refilled: an old image of another rank would destroy the last copy.
+  const imaged = others.filter((fault) => nameOf(fault) === 'oldImage').flatMap((fault) => failedServersOf(fault, settings));
+  const restarted = imaged.length > 0 ? imaged : chosen;
   const [name, forMs] = [['kill', 'stop'][random.below(3)], 1 + random.below(RESTART_MS_MAX)];
   return [
     ...processes.map((process): Fault => ({ at: fullAt, kind: 'custom', args: { name: 'fullDisk', process, forMs: endMs - fullAt } })),
