@@ -67,6 +67,16 @@ describe('three servers that are restored from images of different moments', () 
     }
   }
 
+  async function restoreImages(): Promise<void> {
+    await temp.system.killAll();
+    for (const server of SERVERS) {
+      rmSync(storageOf(server), { recursive: true });
+      renameSync(imageOf(server), storageOf(server));
+    }
+    started = temp.system.start();
+    started.catch(() => undefined);
+  }
+
   beforeAll(async () => {
     temp = await TempSystem.start({ servers: SERVERS.length, targets: 1, size: 1_000_000_000n, onStep: (step) => steps.push(step) });
     for (const [label, factor] of Object.entries(REDUNDANCY_FACTORS)) {
@@ -79,13 +89,7 @@ describe('three servers that are restored from images of different moments', () 
       await pause(WITNESSED_MS);
       takeImage(server);
     }
-    await temp.system.killAll();
-    for (const server of SERVERS) {
-      rmSync(storageOf(server), { recursive: true });
-      renameSync(imageOf(server), storageOf(server));
-    }
-    started = temp.system.start();
-    started.catch(() => undefined);
+    await restoreImages();
   });
   afterAll(() => temp.remove());
 
@@ -123,5 +127,24 @@ describe('three servers that are restored from images of different moments', () 
     await run('daos', 'container check tank double');
     expect([1, 2]).toEqual(expect.arrayContaining(await versionsIn('double')));
     expect(await run('dmg', 'system accept-rollback')).toContain('Nothing is rolled back\nUnhealthy containers of pool tank: coded\n');
+  });
+
+  it('agree after --force, when the images are only two writes apart', async () => {
+    await withContainer('triple', async (container) => {
+      const kv = await container.kv('close');
+      for (const server of SERVERS) {
+        await kv.put('key', valueOf(server));
+        // A write that is only prepared in the images is aborted. These commit it on all replicas, and flush that.
+        await container.objOpen(kv.oid, { mode: 'rw' }).verify(undefined);
+        await kv.put('other', '.');
+        takeImage(server);
+      }
+    });
+    await restoreImages();
+    await started;
+    await run('dmg', 'system accept-rollback --force');
+    await run('daos', 'container check tank triple');
+    const value = await withContainer('triple', async (container) => (await container.kv('close')).get('key', { encoding: 'utf8' }));
+    expect(value).toBe(valueOf(2));
   });
 });
