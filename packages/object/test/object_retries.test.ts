@@ -17,6 +17,19 @@ describe('retries', () => {
       expect(system.refreshes).toBe(2);
     }));
 
+  it('waits a minute for the first attempt of an update whose timeout is a day', () =>
+    withSystem({}, async (system) => {
+      const { caller } = system;
+      const call = caller.call.bind(caller);
+      const timeouts: (number | undefined)[] = [];
+      caller.call = (to, rpc, input, options) => {
+        timeouts.push(options?.timeoutMs);
+        return call(to, rpc, input, options);
+      };
+      await dcObjUpdate(newObject(system), DKEY, [single('a', AKEY)], [AKEY], { timeoutMs: 86_400_000 });
+      expect(timeouts).toEqual([60_000]);
+    }));
+
   it('comes again with the id that an overloaded target gave it', () =>
     withSystem({}, async (system) => {
       const obj = newObject(system);

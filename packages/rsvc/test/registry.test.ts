@@ -128,6 +128,7 @@ describe('services of a rank', () => {
     expect(registry.lookup(id).state).toBe('up');
     const half = uuidGenerate();
     await (await import('node:fs/promises')).writeFile(join(dir, half), '');
+    expect(await registry.logEnd(half)).toBeUndefined();
     await registry.create(half, 4);
     expect(registry.lookup(half).state).toBe('up empty');
   });
