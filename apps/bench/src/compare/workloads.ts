@@ -8,6 +8,8 @@ const SMALL_VALUES = 4096;
 const LARGE_VALUES = 64;
 const AKEYS = 16;
 const FOLDERS = 16;
+/** As in mdtest-hard. */
+const SMALL_FILE_BYTES = 3901;
 
 /** Calls that are timed together. */
 export interface Phase {
@@ -39,6 +41,7 @@ export const WORKLOADS: readonly Workload[] = [
   files('first files of a process', 1, 0),
   files('files', 1, 5),
   files('files', 16, 5),
+  smallFiles(),
 ];
 
 function singleValues(bytes: number, inFlight: number): Workload {
@@ -93,6 +96,23 @@ function files(what: string, inFlight: number, warmTurns: number): Workload {
     ];
   };
   return { name, warmTurns, prepare };
+}
+
+function smallFiles(): Workload {
+  const name = 'small files, 1 in flight';
+  const prepare = async (store: Store, own: string): Promise<Phase[]> => {
+    const dfs = await store.mountHome();
+    await dfs.mkdir(`/${own}`);
+    const data = Buffer.alloc(SMALL_FILE_BYTES, 'v');
+    const each = { count: 500, inFlight: 1, bytes: 0 };
+    return [
+      { name: `write of ${name}`, ...each, bytes: data.length, call: (i) => dfs.writeFile(`/${own}/${i}`, data) },
+      { name: `stat of ${name}`, ...each, call: (i) => dfs.stat(`/${own}/${i}`) },
+      { name: `read of ${name}`, ...each, bytes: data.length, call: (i) => dfs.readFile(`/${own}/${i}`) },
+      { name: `unlink of ${name}`, ...each, call: (i) => dfs.remove(`/${own}/${i}`) },
+    ];
+  };
+  return { name, warmTurns: 3, prepare };
 }
 
 async function newObject(store: Store, label: string): Promise<DaosObject> {
