@@ -8,6 +8,7 @@ import { ManualClock } from '@daos/gurt/testing';
 import type { UnaryMethod } from '@daos/proto';
 import { JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
+import { RaftFile, StorageHistory } from '@daos/rdb';
 
 import { ManagementService } from '../../src/system/management_service.js';
 import { RANK_NONE } from '../../src/system/member.js';
@@ -38,10 +39,15 @@ export class ReplicaCluster {
   /** The last mark that each server has sent, and that each has delivered to another one (`<from> <to>`). */
   private readonly marks = new Map<string, bigint>();
   private readonly dir = mkdtempSync(join(tmpdir(), 'daos-ms-'));
-  /** Counts ticks, so a stall of this process is no election timeout. */
+  /** Counts ticks and stands still during writes, so neither a stall of this process nor a slow disk is an election timeout. */
   private readonly clock = new ManualClock();
-  private readonly ticker = setInterval(() => this.clock.advance(this.tickMs), TICK_MS);
-  private tickMs = TICK_MS;
+  private readonly ticker = setInterval(() => this.clock.advance(this.writes > 0 ? 0 : TICK_MS), TICK_MS);
+  private writes = 0;
+  private readonly spies = [
+    this.countWrites(RaftFile.prototype, 'step'),
+    this.countWrites(RaftFile.prototype, 'installPart'),
+    this.countWrites(StorageHistory.prototype, 'advance'),
+  ];
 
   private constructor(
     count: number,
@@ -150,17 +156,28 @@ export class ReplicaCluster {
     }
   }
 
-  /** No timer of the protocol fires during `work`, so a slow disk cannot end a leadership. */
-  async withClockStopped(work: () => Promise<void>): Promise<void> {
-    this.tickMs = 0;
-    await work().finally(() => (this.tickMs = TICK_MS));
-  }
-
   async remove(): Promise<void> {
     for (const address of [...this.services.keys()]) await this.stop(address);
     clearInterval(this.ticker);
+    for (const restore of this.spies) restore();
     await this.log.close();
     rmSync(this.dir, { recursive: true, force: true });
+  }
+
+  /** Returns a function that restores the method. */
+  private countWrites<Name extends string>(
+    prototype: Record<NoInfer<Name>, (...args: never[]) => Promise<unknown>>,
+    name: Name,
+  ): () => void {
+    const original = prototype[name];
+    const count = (write: Promise<unknown>) => {
+      this.writes++;
+      return write.finally(() => this.writes--);
+    };
+    prototype[name] = function (this: unknown, ...args) {
+      return count(original.apply(this, args));
+    };
+    return () => void (prototype[name] = original);
   }
 
   private transport(from: string): RpcTransport {

@@ -102,10 +102,8 @@ describe('replicas of the management service', () => {
     cluster = await ReplicaCluster.create(3);
     await cluster.startAll();
     const { follower, leader } = cluster;
-    await cluster.withClockStopped(async () => {
-      await cluster.stop(follower.ownAddress);
-      for (let round = 0; round < 150; round++) await leader.requireLeader().setAttributes({ round: String(round) });
-    });
+    await cluster.stop(follower.ownAddress);
+    for (let round = 0; round < 150; round++) await leader.requireLeader().setAttributes({ round: String(round) });
     const back = await cluster.start(follower.ownAddress);
     await cluster.until(() => value(back, 'round') === '149');
     const before = leader.requireLeader().state.snapshot();
