@@ -44,6 +44,12 @@ describe('the plan of a restore', () => {
     expect(needsAcceptance(surveyOf([current(9), current(9, { log: undefined }), old(5)], EXCLUDED))).toBe(true);
   });
 
+  it('is needed while a rank in service lacks the pool, and excludes it', () => {
+    const survey = { ...surveyOf([current(9), current(9)]), emptyRanks: [2] };
+    expect(needsAcceptance(survey)).toBe(true);
+    expect(needsAcceptance({ ...survey, map: mapOf(planRestore(survey)) })).toBe(false);
+  });
+
   it('is needed after an acceptance that ended before its plan was stored', () => {
     expect(needsAcceptance(surveyOf([current(9), current(9, { isFenced: true }), current(9)]))).toBe(true);
   });

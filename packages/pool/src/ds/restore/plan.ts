@@ -26,6 +26,8 @@ import { placementOf } from './image_record.js';
 export interface Survey {
   readonly map: PoolMap;
   readonly images: ReadonlyMap<number, RankImage>;
+  /** Ranks whose storage lacks the pool, as in an image from before they were added. */
+  readonly emptyRanks?: readonly number[];
   /** The administrator states that the engines were last started from images, whatever they have detected. */
   readonly force?: boolean;
 }
@@ -50,8 +52,8 @@ export function suspectedRanks({ map, images, force }: Survey): Map<number, Epoc
 
 /** False if the pool heals by itself: only excluded ranks are rolled back, and they leave the service its quorum. */
 export function needsAcceptance(survey: Survey): boolean {
-  const { map, images } = survey;
-  if (suspectedRanks(survey).size > 0) return true;
+  const { map, images, emptyRanks = [] } = survey;
+  if (suspectedRanks(survey).size > 0 || emptyRanks.some((rank) => takesPart(map, rank))) return true;
   const replicas = [...images.values()].filter(({ log }) => log);
   const rolledBack = replicas.filter(({ isRolledBack }) => isRolledBack).length;
   if (rolledBack > 0 && 2 * rolledBack >= replicas.length) return true;

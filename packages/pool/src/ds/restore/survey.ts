@@ -40,11 +40,12 @@ export async function surveyPool(
   };
   const unasked = (): number[] => map.ranks().filter((rank) => !images.has(rank) && !failures.has(rank) && !absentRanks.includes(rank));
   while (unasked().length > 0) await Promise.all(unasked().map(ask));
+  const emptyRanks: number[] = [];
   for (const [rank, error] of failures) {
-    // DER_NONEXIST: its image is older than its membership.
-    if (error.der !== 'NONEXIST' && (takesPart(map, rank) || after?.images.has(rank))) throw missing(pool, rank, error);
+    if (error.der === 'NONEXIST') emptyRanks.push(rank);
+    else if (takesPart(map, rank) || after?.images.has(rank)) throw missing(pool, rank, error);
   }
-  return { map, images, force };
+  return { map, images, emptyRanks, force };
 }
 
 function highestMarks(survey: Survey | undefined): Map<number, Epoch> {
