@@ -92,6 +92,26 @@ describe('redundancy of containers', () => {
     expect(fixture.targets.granted.get(forced.under.handle)).toMatchObject({ isUnclean: true, isForced: true });
   });
 
+  const { EXCLUDE, REINT, FINISH_REBUILD } = MapOp;
+  it.each([
+    ['is being refilled', [], [EXCLUDE, REINT], false],
+    ['failed before its creation', [EXCLUDE], [], false],
+    ['failed before its creation and is being refilled', [EXCLUDE], [REINT], false],
+    ['has been refilled', [], [EXCLUDE, REINT, FINISH_REBUILD], true],
+    ['returns after its data was rebuilt elsewhere', [], [EXCLUDE, FINISH_REBUILD, REINT], true],
+  ])('judges a failure beside a rank that %s', async (_name, before: MapOp[], after: MapOp[], healthy) => {
+    const ids = fixture.poolService.map.targets.filter(({ rank }) => rank === 1).map(({ id }) => id);
+    const apply = (op: MapOp) => fixture.replaceMap(poolMapUpdate(fixture.poolService.map, op, ids).map);
+    before.forEach(apply);
+    const { under } = await fixture.open(alice, await make(1n), RW);
+    after.forEach(apply);
+    expect(await status(under)).toMatchObject({ healthy: true });
+    await exclude(2);
+    apply(FINISH_REBUILD);
+    expect(await status(under)).toMatchObject({ healthy });
+    expect(fixture.targets.unclean.has(under.container)).toBe(!healthy);
+  });
+
   it('is told as unclean by a query although nothing has marked it yet', async () => {
     const { under } = await fixture.open(alice, await make(0n), RW);
     const { map } = fixture.poolService;

@@ -11,7 +11,7 @@ import {
   type PropertyEntry,
   type Uuid,
 } from '@daos/common';
-import { isOutAfterFailure } from '@daos/pool/ds';
+import { domainsMissingSince, isOutAfterFailure } from '@daos/pool/ds';
 import type { RdbTx } from '@daos/rdb';
 
 import { ContStatusFlag } from '../types.js';
@@ -41,8 +41,11 @@ export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid): v
     const advice = 'daos health check shows how to restore it';
     throw new DaosError('RF', `container ${container} is unclean: too many fault domains had failed; ${advice}`);
   }
-  const level = map.faultLevel(Number(contNumber(tx, container, ContProp.REDUN_LVL)));
-  poolMapRedundancyVerify(map, mapVersion, level, Number(contNumber(tx, container, ContProp.REDUN_FAC)));
+  const level = Number(contNumber(tx, container, ContProp.REDUN_LVL));
+  const factor = Number(contNumber(tx, container, ContProp.REDUN_FAC));
+  poolMapRedundancyVerify(map, mapVersion, map.faultLevel(level), factor);
+  const missing = domainsMissingSince(map, level, mapVersion);
+  if (missing > factor) throw new DaosError('RF', `${missing} fault domains await a rebuild, and the redundancy factor is ${factor}`);
 }
 
 export function contIsUnclean(tx: RdbTx, map: PoolMap, container: Uuid): boolean {

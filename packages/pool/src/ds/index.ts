@@ -70,5 +70,6 @@ export { POOL_SYSTEM, PoolSystem, dsPoolLookup, type DsPool, type PoolIvClassFac
 export type { PoolIv } from './iv/pool_iv.js';
 export type { SystemSelfHeal } from './membership/system_policy.js';
 export type { PoolHandleRecord } from './user.js';
+export { domainsMissingSince } from './health/tolerance.js';
 export { withoutReturning } from './membership/map_plan.js';
 export type { TargetReport } from './faults/target_report.js';

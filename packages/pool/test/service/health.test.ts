@@ -49,6 +49,13 @@ describe('the health of a pool', () => {
     expect(assess({ containers })).toEqual({ degraded: false, failures: [0, 2, 1, 1], commands: [], text: '' });
   });
 
+  it('subtracts a rank that awaits its rebuild from containers that were created after its failure', () => {
+    const map = mapOf(4, EXCLUDE);
+    const containers = [0, 1, 2].map((factor) => container(`c${factor}`, factor, { healthyVersion: map.version }));
+    expect(assess({ map, containers }).failures.slice(0, 3)).toEqual([0, 0, 1]);
+    expect(assess({ map, containers, deadRanks: [0] }).failures.slice(0, 3)).toEqual([-1, -1, 0]);
+  });
+
   it('subtracts dead ranks and servers, which make a container without replicas unavailable', () => {
     const containers = [container('copies', 2), container('home', 0)];
     expect(assess({ containers, deadRanks: [2], management: { replicas: 3, down: ['host:1'] } })).toMatchObject({

@@ -41,11 +41,23 @@ export function serviceToleranceExpected({ map, serviceFactor, containers, retir
 export function containerTolerance({ map, deadRanks }: Pick<ToleranceFacts, 'map' | 'deadRanks'>, container: ContainerState): number {
   if (container.unclean) return -1;
   const isDead = (target: PoolTarget): boolean => isServing(target) && deadRanks.includes(target.rank);
-  const isExposed = (target: PoolTarget): boolean => isDead(target) || (isMissing(target) && target.failSeq > container.healthyVersion);
+  const isExposed = (target: PoolTarget): boolean => isDead(target) || isMissing(target);
+  const isNew = (target: PoolTarget): boolean => isDead(target) || (isMissing(target) && target.failSeq > container.healthyVersion);
   const domains = domainsOf(map, container);
-  const exposed = domains.filter((targets) => targets.some(isExposed)).length;
+  const failed = domains.filter((targets) => targets.some(isExposed)).length;
+  // Failures from before the container was last healthy use up its redundancy, but only a new one makes it unavailable.
+  const exposed = map.targets.some(isNew) ? failed : Math.min(failed, container.tolerance);
   const serving = domains.filter((targets) => targets.some((target) => isServing(target) && !isDead(target))).length;
   return Math.max(-1, Math.min(container.tolerance - exposed, serving - 1));
+}
+
+/**
+ * The fault domains at a redundancy level whose data has not been rebuilt, if a target has failed since a map version; else 0. DAOS
+ * omits the targets that failed earlier, and those that are being refilled, although no rebuild can copy from them.
+ */
+export function domainsMissingSince(map: PoolMap, redundancyLevel: number, version: number): number {
+  if (!map.targets.some((target) => isMissing(target) && target.failSeq > version)) return 0;
+  return domainsOf(map, { redundancyLevel }).filter((targets) => targets.some(isMissing)).length;
 }
 
 /** Available containers that tolerate fewer failures than they would with all ranks in service. */
@@ -87,7 +99,7 @@ export function isMissing({ status, flags }: PoolTarget): boolean {
 }
 
 /** The targets of each fault domain. */
-function domainsOf(map: PoolMap, { redundancyLevel }: ContainerState): (readonly PoolTarget[])[] {
+function domainsOf(map: PoolMap, { redundancyLevel }: Pick<ContainerState, 'redundancyLevel'>): (readonly PoolTarget[])[] {
   return map
     .domainsOf(map.faultLevel(redundancyLevel))
     .map((domain) => map.targetsOf(domain))
