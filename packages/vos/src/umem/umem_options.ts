@@ -26,6 +26,8 @@ export interface UmemTuning {
   readonly compaction?: CompactionTuning;
   /** A level takes new dkeys until it has this many: those of two full checkpoints. */
   readonly levelRowsMin: number;
+  /** Levels that get hardly any new dkeys for this long are merged into the base. Default 60 s. */
+  readonly levelIdleMs?: number;
 }
 
 export const UMEM_TUNING: UmemTuning = {

@@ -143,7 +143,8 @@ async function put(object: TestObject, keys: readonly string[], epoch: bigint): 
 async function createPristine(levelRowsMin: number): Promise<void> {
   const opened = await create(levelRowsMin);
   const [keys, extents] = [new TestObject(opened), new TestObject(opened, unitOid(2))];
-  for (const epoch of [1n, 2n]) for (let at = 0; at < KEYS.length; at += 10) await put(keys, KEYS.slice(at, at + 10), epoch);
+  // descending, because ascending keys enter no level
+  for (const epoch of [1n, 2n]) for (let at = KEYS.length - 10; at >= 0; at -= 10) await put(keys, KEYS.slice(at, at + 10), epoch);
   for (let i = 0; i < EXTENTS; i++) await extents.updateArray(BigInt(i + 1), bytes('array'), AKEY, 4 * i, `e${1000 + i}`);
   expected = await readAll();
   opened.close();
@@ -302,8 +303,9 @@ describe('a dkey that is corrupted while the shard is open, and then gets new ne
     };
     const victimRows = async (): Promise<UmemEntry[]> =>
       (await storedRows()).filter(({ key, value }) => logicalSpace(key[0]!) === Space.DKEY && Buffer.from(value).includes(VICTIM));
-    await put(object(1), names(0, 1), 1n);
-    await put(object(2), names(100, 100 + keysBefore), 1n);
+    // keys after the last one of their object would enter no level
+    await put(object(1), [...names(0, 1), 'key-9999'], 1n);
+    await put(object(2), [...names(100, 100 + keysBefore), 'key-9999'], 1n);
     await put(object(1), names(1, 30), 1n);
     await put(object(2), names(300, 310), 1n);
     await close();

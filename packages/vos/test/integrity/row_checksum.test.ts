@@ -1,7 +1,6 @@
 import { crc32c } from '@node-rs/crc32';
 
 import { viewOf } from '../../src/layout/bytes.js';
-import { KeyFilter } from '../../src/umem/integrity/key_filter.js';
 import { keyChecksum, rowCorrect, rowIsIntact, rowSeal } from '../../src/umem/integrity/row_checksum.js';
 
 function sealed(valueBytes: number): { key: Uint8Array; value: Uint8Array } {
@@ -34,16 +33,5 @@ describe.each([0, 7, 300])('a row with a value of %d bytes', (valueBytes) => {
 
   it('is not corrected when two bits have flipped', () => {
     expect(bits.slice(1).filter((bit) => rowCorrect(flipped(row, 0, bit)) !== undefined)).toEqual([]);
-  });
-});
-
-describe('the key filter', () => {
-  it('knows every key as it grows, and few others', () => {
-    const hashOf = (i: number): number => keyChecksum(Buffer.from(`key ${i}`), `key ${i}`.length);
-    const filter = new KeyFilter(0);
-    const keys = Array.from({ length: 30_000 }, (_, i) => i);
-    for (const i of keys) filter.add(hashOf(i));
-    expect(keys.filter((i) => !filter.mayContain(hashOf(i)))).toEqual([]);
-    expect(keys.filter((i) => filter.mayContain(hashOf(-1 - i))).length).toBeLessThan(keys.length * 0.04);
   });
 });

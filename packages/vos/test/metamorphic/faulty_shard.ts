@@ -13,6 +13,7 @@ import { pathsOf, poolOpenFiles, type PoolOpenOptions } from '../../src/shard/po
 import type { ShardFolder } from '../../src/shard/shard_folder.js';
 import { superblockRead, type Superblock } from '../../src/shard/superblock.js';
 import { openLmdb } from '../../src/umem/lmdb_store.js';
+import type { LmdbUmem } from '../../src/umem/lmdb_umem.js';
 import type { UmemEntry } from '../../src/umem/umem.js';
 import { MIB, testRoot } from '../fixture.js';
 import { FaultyDisk } from '../umem/faulty_disk.js';
@@ -125,6 +126,8 @@ export class FaultyShard {
   /** The power fails, whatever is under way. */
   async crash(): Promise<void> {
     const { random } = this;
+    // the timer of the idle merge would outlive the machine
+    void (this.pool.store.umem as LmdbUmem)['checkpointer'].stopCompaction();
     await this.machine.crash();
     await this.data.crash(random.below(3) === 0 ? 'all' : { seed: random.below(2 ** 31) });
   }

@@ -50,7 +50,13 @@ it('the model of a merge moves the rows that the store moves, from each source',
   for (let n = 0; plan.merges.length === 0;) {
     await store.batch(() => {
       for (const end = n + 128; n < end; n++) {
-        store.put(new IndexKey().space(Space.DKEY).u32(Math.imul(n, 0x9e37_79b1) >>> 0), Uint8Array.of(0));
+        store.put(
+          new IndexKey()
+            .space(Space.DKEY)
+            .u48(1)
+            .u32(Math.imul(n, 0x9e37_79b1) >>> 0),
+          Uint8Array.of(0),
+        );
         store.put(new IndexKey().space(Space.AKEY).u32(n), Uint8Array.of(0));
       }
     });

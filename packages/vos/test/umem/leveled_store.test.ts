@@ -8,36 +8,19 @@ import { LeveledStore } from '../../src/umem/levels/leveled_store.js';
 import type { LmdbStore } from '../../src/umem/lmdb_store.js';
 import { StoreSeek } from '../../src/umem/store_seek.js';
 import type { UmemEntry } from '../../src/umem/umem.js';
+import { addKeys, dkey, dkeysOf, levelsOf, verify } from './level_fixture.js';
 import { MemoryStore } from './memory_store.js';
 
-const dkey = (n: number): IndexKey => new IndexKey().space(Space.DKEY).u32(n);
-const akey = (n: number): IndexKey => new IndexKey().space(Space.AKEY).u32(n);
 const hex = (bytes: Uint8Array | undefined) => bytes && Buffer.from(bytes.buffer, bytes.byteOffset, bytes.length).toString('hex');
 const shown = (rows: Iterable<UmemEntry>): string[] => Array.from(rows, ({ key, value }) => `${hex(key)}=${hex(value)}`);
 const allDkeys = (store: LmdbStore): string[] =>
   shown(new StoreSeek(store).range(new IndexKey().space(Space.DKEY), new IndexKey().space(Space.DKEY + 1), false, Infinity));
 
-/** The levels above the base that have rows. */
-function levelsOf(store: LmdbStore): number[] {
-  const rows = store.getRange({ start: new IndexKey().space(Space.DKEY_LEVEL), end: undefined });
-  return [...new Set(Array.from(rows, ({ key }) => (key[0] ?? 0) - Space.DKEY_LEVEL))];
-}
-
-/** Adds the keys from `first` on in random order, each with an akey, as one checkpoint. */
-async function addKeys(store: LeveledStore, first: number, count: number): Promise<void> {
-  await store.batch(() => {
-    for (let n = first; n < first + count; n++) {
-      store.put(dkey(Math.imul(n, 0x9e37_79b1) >>> 0), Uint8Array.of(n));
-      store.put(akey(n), Uint8Array.of(n));
-    }
-  });
-  await store.merge(4 * count, 8);
-}
-
 describe('an index with levels', () => {
   it.each(seedsOf('umem/leveled_store', 8))('reads as one without, while it grows, shrinks and is reopened (seed %d)', async (seed) => {
     const random = seededRandom(seed);
     const [plain, below] = [new MemoryStore(), new MemoryStore()];
+    const keyOf = (n: number): IndexKey => dkey(n, Math.floor(n / 30));
     const open = () => new LeveledStore(new CheckedStore(below, 'memory'), 1);
     let store = open();
     let depthMax = 0;
@@ -45,31 +28,28 @@ describe('an index with levels', () => {
       const removals = round < 30 ? 0 : round < 50 ? 5 : 10;
       const numbers = round < 80 ? Array.from({ length: 30 }, () => random.below(600)) : Array.from({ length: 600 }, (_, n) => n);
       const changes = [...new Set(numbers)].map((n) => ({ n, isRemoval: random.below(10) < removals }));
-      const isReplay = random.below(4) === 0;
       for (const each of [plain, store]) {
-        const apply = (): void => {
+        await each.batch(() => {
           for (const { n, isRemoval } of changes) {
-            const value = Uint8Array.of(round, n);
-            if (isReplay && isRemoval) each.removeSync(dkey(n));
-            else if (isReplay) each.putSync(dkey(n), value);
-            else if (isRemoval) each.remove(dkey(n));
-            else each.put(dkey(n), value);
+            if (isRemoval) each.remove(keyOf(n));
+            else each.put(keyOf(n), Uint8Array.of(round, n));
           }
-        };
-        if (isReplay) each.transactionSync(apply);
-        else await each.batch(apply);
+        });
       }
       await store.merge(random.below(60), 1 + random.below(4));
       if (random.below(5) === 0) store = open();
+      if (random.below(3) === 0) await verify(store);
+      if (round > 20 && random.below(4) === 0) await store.mergeIntoBase(1 + random.below(400));
       depthMax = Math.max(depthMax, ...levelsOf(below));
 
       expect(allDkeys(store)).toEqual(allDkeys(plain));
-      const [from, to] = [random.below(600), random.below(600)].sort((a, b) => a - b).map(dkey) as [IndexKey, IndexKey];
+      const [from, to] = [random.below(600), random.below(600)].sort((a, b) => a - b).map(keyOf) as [IndexKey, IndexKey];
       const [isReverse, limit] = [random.below(2) === 0, 1 + random.below(40)];
       const read = (each: LmdbStore) => {
         const seek = new StoreSeek(each);
-        const values = changes.map(({ n }) => hex(each.getBinaryFast(dkey(n))));
-        return [shown(seek.range(from, to, isReverse, limit)), hex(seek.findLast(from, to)?.key), values];
+        const values = changes.map(({ n }) => hex(each.getBinaryFast(keyOf(n))));
+        const object = shown(seek.range(...dkeysOf(round % 20), isReverse, limit));
+        return [object, shown(seek.range(from, to, isReverse, limit)), hex(seek.findLast(from, to)?.key), values];
       };
       expect(read(store)).toEqual(read(plain));
     }
@@ -100,15 +80,20 @@ describe('an index with levels', () => {
 
   it('updates and removes both copies of a row whose move was interrupted', async () => {
     const below = new MemoryStore();
-    const store = new LeveledStore(new CheckedStore(below, 'memory'), 1);
+    let store = new LeveledStore(new CheckedStore(below, 'memory'), 1);
     await addKeys(store, 1, 16);
     const others = allDkeys(store);
-    const inLevel = new IndexKey().space(Space.DKEY_LEVEL + 1).u32(0);
+    const inLevel = new IndexKey()
+      .space(Space.DKEY_LEVEL + 1)
+      .u48(1)
+      .u32(0);
     const flat = new CheckedStore(below, 'memory');
     flat.transactionSync(() => [dkey(0), inLevel].map((key) => flat.putSync(key, Uint8Array.of(1))));
+    store = new LeveledStore(flat, 1);
+    await verify(store);
     await store.batch(() => store.put(dkey(0), Uint8Array.of(2)));
     expect([dkey(0), inLevel].map((key) => hex(flat.getBinaryFast(key)))).toEqual(['02', '02']);
-    expect(allDkeys(store)).toEqual(['5000000000=02', ...others]);
+    expect(allDkeys(store)).toEqual(['5000000000000100000000=02', ...others]);
     await store.batch(() => store.remove(dkey(0)));
     expect(allDkeys(store)).toEqual(others);
   });

@@ -4,7 +4,6 @@ import { isDaosError, lmdbError, type DaosError } from '@daos/common';
 import { AssertionError } from '@daos/gurt';
 
 import { IndexKey } from '../../layout/index_key.js';
-import type { LeveledStore } from '../levels/leveled_store.js';
 import type { LmdbStore } from '../lmdb_store.js';
 import { positionEncode, positionKey, type LogPosition } from '../log/log_position.js';
 import type { Overlay } from '../overlay.js';
@@ -64,21 +63,17 @@ export async function writeReplayed(store: LmdbStore, replayed: Overlay): Promis
   }
 }
 
-/**
- * Merges the levels after a checkpoint of `entries` entries. A merge moves twice as many rows as can have been added, so it catches up.
- * A full disk only postpones this to a later checkpoint.
- */
-export async function mergeLevels(
-  store: LeveledStore,
-  entries: number,
+/** Runs a step of a merge of levels, with the retries of a checkpoint. A full disk only postpones it, and the result is then undefined. */
+export async function mergeLevels<T>(
+  step: (sliceRows: number) => Promise<T>,
   { path, sliceEntries, onFailure }: CheckpointOptions,
-): Promise<void> {
+): Promise<T | undefined> {
   for (let times = 1; ; times++) {
     try {
-      return await store.merge(2 * entries, sliceEntries());
+      return await step(sliceEntries());
     } catch (error) {
       const failure = await failureOf(error, path);
-      if (isDaosError(failure, 'NOSPACE')) return;
+      if (isDaosError(failure, 'NOSPACE')) return undefined;
       await onFailure(failure, times);
     }
   }

@@ -2,6 +2,7 @@ import type { DaosError } from '@daos/common';
 import { assert } from '@daos/gurt';
 
 import type { Layers } from '../layers.js';
+import { IdleMerger } from '../levels/idle_merger.js';
 import { LeveledStore } from '../levels/leveled_store.js';
 import { usedBytesOf, type LmdbStore } from '../lmdb_store.js';
 import type { LogPosition } from '../log/log_position.js';
@@ -15,6 +16,7 @@ import { CHECKPOINT_POLICY, type CheckpointPolicy } from './checkpoint_policy.js
 import { CheckpointSchedule } from './checkpoint_schedule.js';
 
 const LOG_SHRINK_MS = 20_000;
+const LEVEL_IDLE_MS = 60_000;
 const SLICE_GROWTH_MAX = 8;
 
 /** The parts of an index that a checkpoint works on. */
@@ -52,6 +54,7 @@ export class Checkpointer {
   /** Writes those of them that the data file does not have yet. */
   drainData: (() => Promise<void>) | undefined;
   private readonly schedule: CheckpointSchedule;
+  private readonly idleMerger: IdleMerger | undefined;
   private shrinkTimer: NodeJS.Timeout | undefined;
   private hasStopped = false;
 
@@ -63,7 +66,15 @@ export class Checkpointer {
     this.schedule = new CheckpointSchedule(options.checkpoint ?? CHECKPOINT_POLICY, { ...UMEM_TUNING, ...options }, () => hooks.onTime());
     this.storeBytes = usedBytesOf(index.store);
     this.shrinkLater();
-    index.compactor?.resume();
+    const { store, compactor } = index;
+    compactor?.resume();
+    if (store instanceof LeveledStore) {
+      this.idleMerger = new IdleMerger(store, options.levelIdleMs ?? LEVEL_IDLE_MS, {
+        mergeSlice: () => this.mergeIdleSlice(store),
+        onEnded: () => compactor?.resume(),
+      });
+      this.idleMerger.resume();
+    }
   }
 
   /** True after `stopTimer`. */
@@ -85,6 +96,7 @@ export class Checkpointer {
 
   /** Call it after the last checkpoint, before the store is closed. */
   async stopCompaction(): Promise<void> {
+    await this.idleMerger?.stop();
     await this.index.compactor?.stop();
   }
 
@@ -117,6 +129,8 @@ export class Checkpointer {
   finishReplay(replayed: Overlay, position: LogPosition): void {
     const { store, layers, compactor } = this.index;
     compactor?.suspend();
+    // the index has just been opened, so no slice is in flight
+    void this.idleMerger?.suspend();
     layers.active = replayed;
     this.isReplaying = true;
     this.track(
@@ -143,7 +157,7 @@ export class Checkpointer {
     const started = performance.now();
     onEvent?.({ type: 'checkpointBegun', entries, bytes });
     // nothing may reach LMDB before the log has it, or a crash could leave half of a batch there
-    await logged;
+    await Promise.all([logged, this.idleMerger?.suspend()]);
     if (durability === 'none') await log.sync();
     // what the log held of the data file is given up with it
     if (hasLoggedData) await this.drainData?.();
@@ -153,9 +167,25 @@ export class Checkpointer {
     await writeCheckpoint(store, frozen, position, writing);
     assert(frozen.count === entries && frozen.bytes === bytes, 'a frozen overlay is not modified');
     log.checkpointed(position);
-    if (store instanceof LeveledStore && !room.shortage) await mergeLevels(store, entries, writing);
+    // a merge moves twice as many rows as can have been added, so it catches up
+    if (store instanceof LeveledStore && !room.shortage) await mergeLevels((sliceRows) => store.merge(2 * entries, sliceRows), writing);
     this.thaw();
     onEvent?.({ type: 'checkpointDone', entries, bytes, ms: performance.now() - started });
+  }
+
+  private async mergeIdleSlice(store: LeveledStore): Promise<boolean> {
+    const { room, compactor } = this.index;
+    if (this.hasStopped || room.shortage || !this.hooks.isHealthy()) return false;
+    compactor?.suspend();
+    try {
+      const hasMore = await mergeLevels((sliceRows) => store.mergeIntoBase(sliceRows), this.writing);
+      this.storeBytes = usedBytesOf(store);
+      await room.renew();
+      return hasMore === true;
+    } catch (error) {
+      this.hooks.onFailure(error);
+      return false;
+    }
   }
 
   private get writing(): CheckpointOptions {
@@ -174,6 +204,7 @@ export class Checkpointer {
     this.shrinkLater();
     compactor?.resume();
     void room.renew();
+    this.idleMerger?.resume();
   }
 
   /**

@@ -2,12 +2,12 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { DaosError, isDaosError } from '@daos/common';
 
-import { EMPTY, compareBytes, hash32 } from '../../layout/bytes.js';
-import { logicalSpace } from '../levels/level_keys.js';
+import { EMPTY, compareBytes } from '../../layout/bytes.js';
+import { OBJECT_PREFIX_BYTES, levelOf, logicalSpace } from '../levels/level_keys.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import type { UmemEntry } from '../umem.js';
 import { CheckedRows, compareKey } from './checked_rows.js';
-import { KeyFilter } from './key_filter.js';
+import { KeyFilter, KeyHash } from './key_filter.js';
 import { ROW_CHECKSUM_BYTES, keyChecksum, valueIsIntact } from './row_checksum.js';
 import { SealedValues } from './sealed_values.js';
 
@@ -25,6 +25,10 @@ const SLICE_ROWS_MAX = 32_768;
 /** The filter is rebuilt when it has this many times more keys than the index, since it does not forget removed keys. */
 const FILTER_STALE_FACTOR = 8;
 const FILTER_STALE_KEYS_MIN = 65_536;
+const hash = new KeyHash();
+
+/** Says what is wrong with an intact row, if anything. `mayRepeat` is false if no row before it has the same dkey in another level. */
+export type RowCheck = (row: UmemEntry, mayRepeat: boolean) => string | undefined;
 
 /**
  * A store whose rows carry checksums, which its callers do not see. A read returns what was written or fails with DER_CSUM,
@@ -35,6 +39,8 @@ const FILTER_STALE_KEYS_MIN = 65_536;
  * every miss and the position of every write are verified.
  */
 export class CheckedStore implements LmdbStore {
+  /** Each verification applies it to all rows. */
+  rowCheck: RowCheck | undefined;
   /** The first corruption that was found. */
   private damage: DaosError | undefined;
   private onDamage: ((error: DaosError) => void) | undefined;
@@ -79,6 +85,11 @@ export class CheckedStore implements LmdbStore {
   /** False only for a key that is not stored, and for a dkey: in no level. */
   mayHold({ bytes, length }: StoreKey): boolean {
     return this.filter?.mayContain(filterHash(bytes, length)) !== false;
+  }
+
+  /** For a dkey in a level above the base: false only if that level has no dkey of the same object. */
+  mayHoldObject({ bytes }: StoreKey): boolean {
+    return this.filter?.mayContain(objectHash(bytes)) !== false;
   }
 
   /** As `getBinaryFast`, but a miss is not verified. */
@@ -201,9 +212,12 @@ export class CheckedStore implements LmdbStore {
         const start = last && { bytes: Uint8Array.of(...last, 0), length: last.length + 1 };
         const limit = this.nextSliceRows();
         let count = 0;
-        for (const { key } of this.rows.scan(start, undefined, false, limit)) {
+        for (const row of this.rows.scan(start, undefined, false, limit)) {
+          const { key } = row;
           if (last && compareBytes(last, key) >= 0) throw this.rows.damaged(key, 'is out of order');
-          filter.add(filterHash(key, key.length));
+          const isFirst = addKey(filter, key, key.length);
+          const fault = this.rowCheck?.(row, !isFirst);
+          if (fault !== undefined) throw this.rows.damaged(key, fault);
           last = key;
           count++;
         }
@@ -241,10 +255,9 @@ export class CheckedStore implements LmdbStore {
 
   /** Prepares the write of a row. The result is lent until the next call. */
   private seal(key: StoreKey, value: Uint8Array, start: number, end: number): StoreSpan {
-    const hash = filterHash(key.bytes, key.length);
-    if (this.filter) this.filter.add(hash);
+    if (this.filter) addKey(this.filter, key.bytes, key.length);
     else this.verifyPosition(key);
-    for (const filter of this.building) filter.add(hash);
+    for (const filter of this.building) addKey(filter, key.bytes, key.length);
     return this.sealed.add(keyChecksum(key.bytes, key.length), value, start, end);
   }
 
@@ -275,6 +288,17 @@ export class CheckedStore implements LmdbStore {
 }
 
 /** A dkey has the same hash in all levels: one probe covers them, and a move leaves no stale entry. */
-function filterHash(bytes: Uint8Array, length: number): number {
-  return hash32(bytes, logicalSpace(bytes[0] as number) << 8, length, 1);
+function filterHash(bytes: Uint8Array, length: number): KeyHash {
+  return hash.of(logicalSpace(bytes[0] as number), bytes, length);
+}
+
+/** Stands for all dkeys that one object has in one level. */
+function objectHash(bytes: Uint8Array): KeyHash {
+  return hash.of(bytes[0] as number, bytes, OBJECT_PREFIX_BYTES);
+}
+
+/** As `KeyFilter.add`. */
+function addKey(filter: KeyFilter, bytes: Uint8Array, length: number): boolean {
+  if (levelOf(bytes) > 0) filter.add(objectHash(bytes));
+  return filter.add(filterHash(bytes, length));
 }

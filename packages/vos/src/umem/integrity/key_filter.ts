@@ -1,54 +1,91 @@
-/** With two keys per word and five bits per key, a full stage has about 1% false positives. */
-const KEYS_PER_WORD = 2;
-const WORDS_MIN = 1024;
-const GROWTH = 8;
-/** 16 MiB. A stage of this size takes all further keys, at a rising rate of false positives. */
-const WORDS_MAX = 4 * 1024 * 1024;
+import { memoryBudget } from '@daos/gurt';
+
+import { hash32 } from '../../layout/bytes.js';
+
+/** Odd multipliers, each of which selects a bit in one word of a block. */
+const SALTS = Int32Array.of(0x47b6137b, 0x44974d91, 0x8824ad5b, 0xa2b7289d, 0x705495c7, 0x2df1424b, 0x9efc4947, 0x5c6bfb31);
+const BLOCK_WORDS = 8;
+const BLOCK_BYTES = 4 * BLOCK_WORDS;
+/** A full stage has about 0.13% false positives. */
+const BYTES_PER_KEY = 2;
+const STAGE_BYTES_MIN = 4096;
+/** The first stage has space for the keys that are added while it is built, and for some time after. */
+const HEADROOM = 1.25;
+/** A filter grows by this factor in stages of up to `SMALL_STAGE_BYTES`, which keeps them few. Then it doubles, which wastes less memory. */
+const SMALL_GROWTH = 8;
+const SMALL_STAGE_BYTES = 16 * 1024 * 1024;
+/** For 2.7 × 10^8 keys. The last stage takes all further ones, at a rising rate of false positives. */
+const BYTES_MAX = 512 * 1024 * 1024;
+const SECOND_SEED = 0x5bd1e995;
+
+/** Two hashes of a key: with 32 bits alone, one absent key in 43 would collide with one of 10^8 stored ones. */
+export class KeyHash {
+  block = 0;
+  bits = 0;
+
+  /** Becomes the hash of the first `length` bytes, with `space` in place of the first one. */
+  of(space: number, bytes: Uint8Array, length: number): this {
+    this.block = hash32(bytes, space << 8, length, 1);
+    this.bits = hash32(bytes, (space << 8) ^ SECOND_SEED, length, 1);
+    return this;
+  }
+}
 
 /**
- * A Bloom filter over 32-bit hashes of keys. A key sets bits of one word, so a lookup costs one cache miss per stage (Putze, Sanders and
+ * A Bloom filter. A key sets one bit in each word of one block, so a lookup costs about one cache miss per stage (Putze, Sanders and
  * Singler, 2007). A full stage is followed by a larger one (Almeida et al., 2007). Keys are never removed.
  */
 export class KeyFilter {
   /** Keys that were added, without those that seemed to be present already. */
   count = 0;
+  bytes = 0;
   private readonly stages: Int32Array[] = [];
-  private capacity = 0;
 
-  constructor(keysExpected: number) {
-    let words = WORDS_MIN;
-    while (words * KEYS_PER_WORD < keysExpected && words < WORDS_MAX) words *= 2;
-    this.addStage(words);
+  constructor(
+    keysExpected: number,
+    private readonly bytesMax = memoryBudget(BYTES_MAX),
+  ) {
+    this.addStage(Math.max(STAGE_BYTES_MIN, HEADROOM * BYTES_PER_KEY * keysExpected));
   }
 
   /** False only for a key that was never added. */
-  mayContain(hash: number): boolean {
-    const bits = bitsOf(hash);
+  mayContain(hash: KeyHash): boolean {
     const { stages } = this;
-    for (let i = stages.length - 1; i >= 0; i--) {
-      const stage = stages[i] as Int32Array;
-      if (((stage[hash & (stage.length - 1)] as number) & bits) === bits) return true;
-    }
+    for (let i = stages.length - 1; i >= 0; i--) if (hasBits(stages[i] as Int32Array, hash)) return true;
     return false;
   }
 
-  add(hash: number): void {
-    if (this.mayContain(hash)) return;
+  /** True only for a key that was never added before. */
+  add(hash: KeyHash): boolean {
+    if (this.mayContain(hash)) return false;
     const stage = this.stages[this.stages.length - 1] as Int32Array;
-    const at = hash & (stage.length - 1);
-    stage[at] = (stage[at] as number) | bitsOf(hash);
-    if (++this.count === this.capacity && stage.length < WORDS_MAX) this.addStage(Math.min(WORDS_MAX, stage.length * GROWTH));
+    const at = blockStart(stage, hash);
+    for (let word = 0; word < BLOCK_WORDS; word++) stage[at + word] = (stage[at + word] as number) | bitOf(hash, word);
+    if (++this.count * BYTES_PER_KEY === this.bytes && this.bytes < this.bytesMax) {
+      this.addStage(Math.max(this.bytes, Math.min(SMALL_STAGE_BYTES, SMALL_GROWTH * this.bytes)));
+    }
+    return true;
   }
 
-  private addStage(words: number): void {
-    this.stages.push(new Int32Array(words));
-    this.capacity += words * KEYS_PER_WORD;
+  /** A stage takes all that is left of the limit if the next one would be smaller, and so would saturate sooner. */
+  private addStage(bytes: number): void {
+    const left = this.bytesMax - this.bytes;
+    const stage = new Int32Array(BLOCK_WORDS * Math.ceil((2 * bytes > left ? left : bytes) / BLOCK_BYTES));
+    this.stages.push(stage);
+    this.bytes += stage.byteLength;
   }
 }
 
-/** The hash is mixed first, because its low bits have chosen the word. */
-function bitsOf(hash: number): number {
-  let mixed = Math.imul(hash ^ (hash >>> 16), 0x85ebca6b);
-  mixed = Math.imul(mixed ^ (mixed >>> 13), 0xc2b2ae35);
-  return (1 << (mixed >>> 27)) | (1 << (mixed >>> 22)) | (1 << (mixed >>> 17)) | (1 << (mixed >>> 12)) | (1 << (mixed >>> 7));
+function hasBits(stage: Int32Array, hash: KeyHash): boolean {
+  const at = blockStart(stage, hash);
+  for (let word = 0; word < BLOCK_WORDS; word++) if (((stage[at + word] as number) & bitOf(hash, word)) === 0) return false;
+  return true;
+}
+
+function blockStart(stage: Int32Array, { block }: KeyHash): number {
+  return BLOCK_WORDS * Math.floor(((block >>> 0) / 2 ** 32) * (stage.length / BLOCK_WORDS));
+}
+
+function bitOf({ bits }: KeyHash, word: number): number {
+  return 1 << (Math.imul(bits, SALTS[word] as number) >>> 27);
 }

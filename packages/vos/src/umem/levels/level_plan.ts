@@ -1,3 +1,5 @@
+import { assert } from '@daos/gurt';
+
 import { LEVELS_MAX, type LevelSizes } from './level_sizes.js';
 
 export const BASE = 0;
@@ -54,6 +56,7 @@ export class LevelPlan {
       return;
     }
     const busy = this.merges.flatMap(({ sources, destination }) => [...sources, destination]);
+    assert(new Set([...busy, entry]).size === busy.length + 1, 'a level has one role at a time');
     const idle = this.levels.filter((level) => level !== entry && !busy.includes(level));
     if (idle.length < 2 || idle.length + this.merges.length <= RUNS_MAX) return;
     const baseRows = upper.reduce((rest, level) => rest - sizes.rowsOf(level), indexRows / ROWS_PER_DKEY);

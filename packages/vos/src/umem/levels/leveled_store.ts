@@ -1,57 +1,67 @@
 import { assert } from '@daos/gurt';
 
-import { copyBytes, ownCopy } from '../../layout/bytes.js';
-import { IndexKey } from '../../layout/index_key.js';
 import { Space } from '../../layout/spaces.js';
 import type { CheckedStore } from '../integrity/checked_store.js';
 import type { LmdbStore, RangeBounds, StoreKey, StoreSpan } from '../lmdb_store.js';
 import { mergeEntries } from '../merge.js';
 import type { UmemEntry } from '../umem.js';
-import { SIZES_KEY } from './level_keys.js';
+import { BaseEnds } from './base_ends.js';
+import { AFTER_DKEYS, FIRST_DKEY, SIZES_KEY } from './level_keys.js';
 import { BASE, LevelPlan, type LevelMerge } from './level_plan.js';
+import { LevelRows } from './level_rows.js';
 import { LevelSizes } from './level_sizes.js';
 
 /** A transaction of a merge holds no more than this of each source in memory, and one row. */
 const MOVE_BYTES_MAX = 1024 * 1024;
-const FIRST_DKEY: StoreKey = { bytes: Uint8Array.of(Space.DKEY), length: 1 };
-const AFTER_DKEYS: StoreKey = { bytes: Uint8Array.of(Space.DKEY + 1), length: 1 };
 
 /**
  * A store that keeps new dkeys in levels, as a tiered LSM tree does, which its callers do not see.
  *
  * Dkeys arrive in random order, so in one large B-tree each would cost a page write. A new one therefore enters a small level, where
- * many share a page. `merge` combines several levels in one pass over their keys, as `LevelPlan` decides.
+ * many share a page. `merge` combines several levels in one pass over their keys, as `LevelPlan` decides. Dkeys that arrive in order go
+ * straight to the base (`BaseEnds`), and reads skip the levels that cannot have their keys (`LevelRows`).
  *
  * A row is updated and removed where it is, so there are no tombstones and no stale versions. It is in two levels only after corruption.
  * If that has interrupted its move, both copies stay equal, because every modification applies to all levels that have the key. If it
  * has hidden the row, a new one enters another level, and `copyCorrected` decides between them.
  */
 export class LeveledStore implements LmdbStore {
+  /** New dkeys that have gone to a level above the base since the store was opened. */
+  rowsEntered = 0;
   private sizes: LevelSizes;
-  private readonly plan: LevelPlan;
+  private plan: LevelPlan;
   /** A transaction has changed `sizes`, and has yet to store them. */
   private hasChangedSizes = false;
-  private readonly key = new IndexKey();
+  private readonly rows: LevelRows;
+  private readonly ends: BaseEnds;
 
   /** `levelRowsMin`: the size at which a level stops taking new rows. DER_DF_INVAL, DER_CSUM. */
   constructor(
     private readonly store: CheckedStore,
-    levelRowsMin: number,
+    private readonly levelRowsMin: number,
   ) {
     const row = store.getBinaryFast(SIZES_KEY);
     this.sizes = row ? LevelSizes.decode(row) : new LevelSizes();
     this.plan = new LevelPlan(this.sizes, levelRowsMin);
+    this.rows = new LevelRows(store, this.sizes.depth);
+    this.ends = new BaseEnds(store);
+    store.rowCheck = (stored, mayRepeat) => this.rows.check(stored, mayRepeat);
+  }
+
+  /** False when all dkeys are known to be in the base. */
+  get hasRowsInLevels(): boolean {
+    return this.plan.levels.some((level) => this.rows.hasRange(level));
   }
 
   getBinaryFast(key: StoreKey): Uint8Array | undefined {
-    const { store, plan } = this;
+    const { store, plan, rows } = this;
     if (!this.hasLevels(key)) return store.getBinaryFast(key);
     if (!store.mayHold(key)) return undefined;
     for (const level of plan.levels) {
-      const found = store.find(this.keyIn(level, key));
+      const found = rows.mayHold(level, key) && store.find(rows.keyIn(level, key));
       if (found) return found;
     }
-    for (const level of plan.levels) store.verifyAbsent(this.keyIn(level, key));
+    for (const level of plan.levels) if (rows.mayHold(level, key)) store.verifyAbsent(rows.keyIn(level, key));
     return undefined;
   }
 
@@ -61,21 +71,28 @@ export class LeveledStore implements LmdbStore {
     const base = this.store.getRange(options);
     return {
       [Symbol.iterator]: () => {
-        if (!this.hasLevels(bounds.reverse ? bounds.end : bounds.start)) return base[Symbol.iterator]();
-        const levels = this.plan.levels.slice(1).map((level) => this.rowsIn(level, bounds));
-        return mergeEntries([base, ...levels], bounds.reverse === true, bounds.limit ?? Infinity);
+        const [from, to] = bounds.reverse ? [bounds.end, bounds.start] : [bounds.start, bounds.end];
+        if (!this.hasLevels(from)) return base[Symbol.iterator]();
+        const levels = this.plan.levels.filter((level) => this.rows.mayHoldBetween(level, from, to));
+        if (levels.length === 0) return base[Symbol.iterator]();
+        const upper = levels.map((level) => this.rows.scan(level, bounds));
+        return mergeEntries([base, ...upper], bounds.reverse === true, bounds.limit ?? Infinity);
       },
     };
   }
 
   put(key: StoreKey, value: Uint8Array | StoreSpan): unknown {
     if (!this.hasLevels(key)) return this.store.put(key, value);
-    return this.place(key, (placed) => this.store.put(placed, value));
+    if (this.whereStored(key, 0, (placed) => this.store.put(placed, value))) return true;
+    const level = this.ends.isAppended(key) ? BASE : this.plan.entry;
+    if (level !== BASE) this.rowsEntered++;
+    this.count(level, 1);
+    return this.store.put(this.rows.admit(level, key), value);
   }
 
   putSync(key: StoreKey, value: Uint8Array): boolean {
-    if (!this.hasLevels(key)) return this.store.putSync(key, value);
-    return this.place(key, (placed) => this.store.putSync(placed, value));
+    assert(!this.hasLevels(key), 'dkeys are modified in batches');
+    return this.store.putSync(key, value);
   }
 
   remove(key: StoreKey): unknown {
@@ -84,12 +101,13 @@ export class LeveledStore implements LmdbStore {
   }
 
   removeSync(key: StoreKey): boolean {
-    if (!this.hasLevels(key)) return this.store.removeSync(key);
-    return this.whereStored(key, -1, (placed) => this.store.removeSync(placed));
+    assert(!this.hasLevels(key), 'dkeys are modified in batches');
+    return this.store.removeSync(key);
   }
 
   async batch(action: () => void): Promise<boolean> {
     const before = this.sizes.withDepth(this.sizes.depth);
+    this.ends.forget();
     try {
       return await this.store.batch(() => {
         action();
@@ -102,10 +120,7 @@ export class LeveledStore implements LmdbStore {
   }
 
   transactionSync(action: () => unknown): unknown {
-    return this.store.transactionSync(() => {
-      action();
-      if (this.takeChangedSizes()) this.store.putSync(SIZES_KEY, this.sizes.encode());
-    });
+    return this.store.transactionSync(action);
   }
 
   getStats(): ReturnType<LmdbStore['getStats']> {
@@ -139,6 +154,16 @@ export class LeveledStore implements LmdbStore {
     if (depth < this.sizes.depth) await this.setDepth(depth);
   }
 
+  /** Moves about `sliceRows` rows of all levels to the base, under the conditions of `merge`. False when no more are left. */
+  async mergeIntoBase(sliceRows: number): Promise<boolean> {
+    await this.moveSlice({ sources: this.plan.levels.filter((level) => this.rows.hasRange(level)), destination: BASE }, sliceRows);
+    if (this.hasRowsInLevels) return true;
+    // one empty level stays, for the next checkpoint
+    if (this.sizes.depth > 1) await this.setDepth(1);
+    this.plan = new LevelPlan(this.sizes, this.levelRowsMin);
+    return false;
+  }
+
   /** A level is stored before it gets rows, and dropped after it has lost them. */
   private async setDepth(depth: number): Promise<void> {
     const sizes = this.sizes.withDepth(depth);
@@ -155,26 +180,26 @@ export class LeveledStore implements LmdbStore {
       return { level, rows };
     });
     const moved = slices.reduce((sum, { rows }) => sum + rows.length, 0);
-    if (moved === 0) return 0;
-    await this.batch(() => {
-      for (const { level, rows } of slices) {
-        for (const { key, value } of rows) {
-          const row = { bytes: key, length: key.length };
-          this.store.put(this.keyIn(destination, row), value);
-          this.store.remove(this.keyIn(level, row));
-        }
-        this.count(level, -rows.length);
-      }
-      this.count(destination, moved);
-    });
+    if (moved > 0) await this.batch(() => slices.forEach(({ level, rows }) => this.move(rows, level, destination)));
+    for (const level of sources) this.rows.readRange(level);
     return moved;
+  }
+
+  private move(rows: readonly UmemEntry[], source: number, destination: number): void {
+    for (const { key, value } of rows) {
+      const row = { bytes: key, length: key.length };
+      this.store.put(this.rows.admit(destination, row), value);
+      this.store.remove(this.rows.keyIn(source, row));
+    }
+    this.count(source, -rows.length);
+    this.count(destination, rows.length);
   }
 
   /** The first rows of a level before `end`, and the key at which they stop. */
   private readSlice(level: number, end: StoreKey, limit: number): { rows: UmemEntry[]; next: StoreKey } {
     const rows: UmemEntry[] = [];
     let bytes = 0;
-    for (const row of this.rowsIn(level, { start: FIRST_DKEY, end })) {
+    for (const row of this.rows.scan(level, { start: FIRST_DKEY, end })) {
       if (rows.length >= limit || bytes >= MOVE_BYTES_MAX) return { rows, next: { bytes: row.key, length: row.key.length } };
       rows.push(row);
       bytes += row.value.length;
@@ -182,38 +207,19 @@ export class LeveledStore implements LmdbStore {
     return { rows, next: end };
   }
 
-  /** The rows of a level, with the keys that they have in the base. */
-  private *rowsIn(level: number, bounds: RangeBounds): Generator<UmemEntry> {
-    const [start, end] = [bounds.start, bounds.end].map((bound) => {
-      const bytes = this.keyIn(level, bound).copy();
-      return { bytes, length: bytes.length };
-    });
-    for (const { key, value } of this.store.getRange({ ...bounds, start, end })) {
-      const own = ownCopy(key);
-      own[0] = Space.DKEY;
-      yield { key: own, value };
-    }
-  }
-
-  private place(key: StoreKey, write: (placed: StoreKey) => unknown): true {
-    if (this.whereStored(key, 0, write)) return true;
-    write(this.keyIn(this.plan.entry, key));
-    this.count(this.plan.entry, 1);
-    return true;
-  }
-
   /** Modifies each level that has the key, and adds `rows` to its count. False when there is none. */
   private whereStored(key: StoreKey, rows: number, modify: (placed: StoreKey) => unknown): boolean {
     if (!this.store.mayHold(key)) return false;
     let isStored = false;
-    for (const level of this.plan.levels) {
-      const placed = this.keyIn(level, key);
+    const levels = this.plan.levels.filter((level) => this.rows.mayHold(level, key));
+    for (const level of levels) {
+      const placed = this.rows.keyIn(level, key);
       if (!this.store.holds(placed)) continue;
       isStored = true;
       modify(placed);
       this.count(level, rows);
     }
-    if (!isStored) for (const level of this.plan.levels) this.store.verifyGap(this.keyIn(level, key));
+    if (!isStored) for (const level of levels) this.store.verifyGap(this.rows.keyIn(level, key));
     return isStored;
   }
 
@@ -230,16 +236,5 @@ export class LeveledStore implements LmdbStore {
 
   private hasLevels(key: StoreKey): boolean {
     return key.bytes[0] === Space.DKEY && this.sizes.depth > 0;
-  }
-
-  /** The form that a dkey, or the end of all dkeys, has in a level. Lent until the next call. */
-  private keyIn(level: number, { bytes, length }: StoreKey): IndexKey {
-    const { key } = this;
-    const beyond = (bytes[0] as number) - Space.DKEY;
-    assert(beyond === 0 || (beyond === 1 && length === 1), 'a range of dkeys ends with them');
-    copyBytes(bytes, 0, length, key.bytes, 0);
-    key.length = length;
-    if (level !== BASE) key.bytes[0] = Space.DKEY_LEVEL + level + beyond;
-    return key;
   }
 }

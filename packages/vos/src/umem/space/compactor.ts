@@ -22,8 +22,8 @@ const FREE_BYTES_MIN = 64 * 1024 * 1024;
 
 /**
  * Returns the free pages of an index to the file system: LMDB reuses them, but never shrinks its file. The rows are copied to a new file,
- * which replaces the index. Only checkpoints modify LMDB, and one that starts cancels the copy. So both files have the same rows and the
- * same log position, a crash may leave either, and no update waits for a compaction.
+ * which replaces the index. Only checkpoints and merges modify LMDB, and one that starts cancels the copy. So both files have the same
+ * rows and the same log position, a crash may leave either, and no update waits for a compaction.
  */
 export class Compactor {
   private readonly copyPath: string;
