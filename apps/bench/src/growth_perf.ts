@@ -1,3 +1,4 @@
+import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 
@@ -5,7 +6,8 @@ import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
 
 import { formatFigure } from './cost/cost_table.js';
-import { GrowingStore, type GrowthRecord } from './growth/growing_store.js';
+import { cgroupProcsFile } from './growth/confined_system.js';
+import { GrowingStore, type GrowthRecord, type GrowthSetup } from './growth/growing_store.js';
 import { withInterruption } from './measure/interruption.js';
 import { byteCount, wholeNumber } from './measure/size_option.js';
 import { inTemporaryDirectory } from './mount/places.js';
@@ -28,19 +30,27 @@ const ROWS: readonly (readonly [title: string, of: (record: GrowthRecord) => num
   ['  engine CPU time, s', (record) => record.restart_cpu_s],
 ];
 
-interface Options {
+const PAGING_ROWS: typeof ROWS = [
+  ['Major page faults per put', (record) => record.put_paging?.major_faults ?? null],
+  ['  read from disk, bytes', (record) => record.put_paging?.read_bytes ?? null],
+  ['Major page faults per get', (record) => record.get_paging?.major_faults ?? null],
+  ['  read from disk, bytes', (record) => record.get_paging?.read_bytes ?? null],
+];
+
+interface Options extends GrowthSetup {
   readonly keys: readonly number[];
-  readonly size?: number;
   readonly dir: string;
   readonly json?: boolean;
 }
 
 export async function main(argv: readonly string[]): Promise<void> {
-  const { keys, size, dir, json } = new Command('growth_perf')
-    .description('Fills one target with 64 B values, and measures throughput, memory and restart time at each size.')
+  const { keys, dir, json, ...setup } = new Command('growth_perf')
+    .description('Fills one target with keys, and measures throughput, memory and restart time at each size.')
     .option('--keys <list>', 'comma-separated, ascending numbers of keys', ascendingCounts, [1_000_000, 10_000_000])
     .option('--size <bytes>', 'size of the pool, of which a fifth holds keys and small values (default: as for npm start)', byteCount)
+    .option('--value-size <bytes>', 'size of each value; those below 4 KiB are stored in the index', byteCount, 64)
     .option('--dir <dir>', 'directory in which the system is created', tmpdir())
+    .option('--cgroup <dir>', 'run the server in this cgroup, and report paging: for an index larger than its memory limit', joinableCgroup)
     .option('--json', 'print one JSON object per size, as soon as it is measured')
     .parse([...argv])
     .opts<Options>();
@@ -58,7 +68,7 @@ export async function main(argv: readonly string[]): Promise<void> {
       if (!json && records.length > 0) process.stdout.write(`${growthTable(records)}\n`);
     }
   };
-  await withInterruption((signal) => inTemporaryDirectory(resolve(dir), (own) => grow(new GrowingStore(own, size, signal))));
+  await withInterruption((signal) => inTemporaryDirectory(resolve(dir), (own) => grow(new GrowingStore(own, setup, signal))));
 }
 
 function growthTable(records: readonly GrowthRecord[]): string {
@@ -67,7 +77,8 @@ function growthTable(records: readonly GrowthRecord[]): string {
     colAligns: ['left', ...records.map(() => 'right' as const)],
     style: { head: [], border: [], compact: true },
   });
-  for (const [title, of] of ROWS) table.push([title, ...records.map((record) => formatFigure(of(record)))]);
+  const rows = records[0]?.get_paging ? [...ROWS, ...PAGING_ROWS] : ROWS;
+  for (const [title, of] of rows) table.push([title, ...records.map((record) => formatFigure(of(record)))]);
   return table.toString();
 }
 
@@ -77,4 +88,13 @@ function ascendingCounts(list: string): number[] {
     throw new InvalidArgumentError(`expected ascending numbers of keys, of at most ${KEYS_MAX}`);
   }
   return counts;
+}
+
+function joinableCgroup(dir: string): string {
+  try {
+    accessSync(cgroupProcsFile(dir), constants.W_OK);
+  } catch {
+    throw new InvalidArgumentError('expected a cgroup that this user may join: create it below /sys/fs/cgroup, and set its memory limit');
+  }
+  return resolve(dir);
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { mkdtemp, readdir, rm } from 'node:fs/promises';
+import { mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -57,6 +57,19 @@ describe('growth_perf', () => {
     const records = await run<GrowthRecord>('growth_perf', '--keys 2500');
     expect(records.map(({ keys }) => keys)).toEqual([2500]);
     for (const figure of Object.values(records[0]!)) expect(figure).toBeGreaterThan(0);
+  });
+
+  it('starts the server in a cgroup, and reports its paging', async () => {
+    const cgroup = await mkdtemp(join(tmpdir(), 'cgroup-'));
+    try {
+      await expect(run('growth_perf', `--cgroup ${cgroup}`)).rejects.toThrow('expected a cgroup that this user may join');
+      await writeFile(join(cgroup, 'cgroup.procs'), '');
+      const [record] = await run<GrowthRecord>('growth_perf', `--keys 250 --cgroup ${cgroup}`);
+      expect(await readFile(join(cgroup, 'cgroup.procs'), 'utf8')).toMatch(/^\d+\n$/);
+      expect(record?.get_paging?.major_faults).toBeGreaterThanOrEqual(0);
+    } finally {
+      await rm(cgroup, { recursive: true });
+    }
   });
 
   it('rejects sizes that do not grow', async () => {

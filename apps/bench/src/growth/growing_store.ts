@@ -5,15 +5,25 @@ import { daosInit, type KvObject } from '@daos/client';
 import { seededRandom } from '@daos/gurt';
 import { LocalSystem, POOL_LABEL } from '@daos/local-app';
 
-import { cpuSecondsOf, diskCountersOf, residentBytesOf, sumOf, writtenBytesOf } from '../measure/host_counters.js';
+import {
+  cpuSecondsOf,
+  diskCountersOf,
+  majorFaultsOf,
+  readBytesOf,
+  residentBytesOf,
+  sumOf,
+  writtenBytesOf,
+} from '../measure/host_counters.js';
 import { measure } from '../measure/latency.js';
 import { fillValue, verifyValue } from '../measure/stamp.js';
+import { ConfinedSystem } from './confined_system.js';
 
 const CONTAINER_LABEL = 'growth';
-const VALUE_BYTES = 64;
 const BATCH_KEYS = 250;
 const IN_FLIGHT = 4;
 const READ_KEYS_MAX = 200_000;
+/** In a cgroup, where each read may wait for the disk. */
+const CONFINED_READ_KEYS_MAX = 10_000;
 /** The unit of `Stats.blocks`. */
 const BLOCK_BYTES = 512;
 
@@ -36,6 +46,22 @@ export interface GrowthRecord {
   /** From the start of the killed system to its first read. The page cache survives. */
   readonly restart_s: number;
   readonly restart_cpu_s: number;
+  /** Only in a cgroup. */
+  readonly put_paging?: Paging;
+  readonly get_paging?: Paging;
+}
+
+/** What the engine reads from the disk, per key. */
+export interface Paging {
+  readonly major_faults: number;
+  readonly read_bytes: number | null;
+}
+
+export interface GrowthSetup {
+  /** Of the pool. */
+  readonly size?: number;
+  readonly valueSize: number;
+  readonly cgroup?: string;
 }
 
 /** One key-value object on a temporary system with one target. Key `n` has a value that is stamped with `n`. */
@@ -46,10 +72,12 @@ export class GrowingStore {
 
   constructor(
     private readonly dir: string,
-    poolBytes: number | undefined,
+    private readonly setup: GrowthSetup,
     private readonly signal: AbortSignal,
   ) {
-    this.system = new LocalSystem({ dir, engines: 1, targets: 1, size: poolBytes === undefined ? undefined : BigInt(poolBytes) });
+    const { size, cgroup } = setup;
+    const options = { dir, engines: 1, targets: 1, size: size === undefined ? undefined : BigInt(size) };
+    this.system = cgroup === undefined ? new LocalSystem(options) : new ConfinedSystem(options, cgroup);
   }
 
   async start(): Promise<void> {
@@ -72,7 +100,7 @@ export class GrowingStore {
     const diskBytes = await allocatedBytes(this.dir);
     const startedMs = performance.now();
     await this.system.start();
-    await this.withObject((kv) => verify(kv, [0, keys - 1]));
+    await this.withObject((kv) => verify(kv, this.setup.valueSize, [0, keys - 1]));
     return {
       keys,
       puts_per_s: puts.perSecond,
@@ -85,12 +113,13 @@ export class GrowingStore {
       disk_bytes: diskBytes,
       restart_s: (performance.now() - startedMs) / 1000,
       restart_cpu_s: cpuSecondsOf(this.system.enginePids()),
+      ...(this.setup.cgroup !== undefined && { put_paging: puts.paging, get_paging: gets.paging }),
     };
   }
 
   private async fill(kv: KvObject, keys: number): Promise<CostPerKey> {
     const first = this.keys;
-    const entryOf = (n: number) => [keyOf(n), fillValue(Buffer.alloc(VALUE_BYTES), n)] as const;
+    const entryOf = (n: number) => [keyOf(n), fillValue(Buffer.alloc(this.setup.valueSize), n)] as const;
     const cost = await this.inBatches(keys - first, (indexes) => kv.putMany(indexes.map((i) => entryOf(first + i))));
     this.keys = keys;
     return cost;
@@ -98,12 +127,14 @@ export class GrowingStore {
 
   private read(kv: KvObject): Promise<CostPerKey> {
     const anyKey = (): number => this.random.below(this.keys);
-    return this.inBatches(Math.min(this.keys, READ_KEYS_MAX), (indexes) => verify(kv, indexes.map(anyKey)));
+    const count = Math.min(this.keys, this.setup.cgroup === undefined ? READ_KEYS_MAX : CONFINED_READ_KEYS_MAX);
+    return this.inBatches(count, (indexes) => verify(kv, this.setup.valueSize, indexes.map(anyKey)));
   }
 
   private async inBatches(count: number, call: (indexes: readonly number[]) => Promise<void>): Promise<CostPerKey> {
     const pids = this.system.enginePids();
     const [cpuSeconds, writtenBytes, disk] = [cpuSecondsOf(pids), writtenBytesOf(pids), diskCountersOf(this.dir)];
+    const [majorFaults, readBytes] = [majorFaultsOf(pids), readBytesOf(pids)];
     const { seconds } = await measure(Math.ceil(count / BATCH_KEYS), IN_FLIGHT, (batch) => {
       this.signal.throwIfAborted();
       const first = batch * BATCH_KEYS;
@@ -114,6 +145,10 @@ export class GrowingStore {
       cpuUs: ((cpuSecondsOf(pids) - cpuSeconds) * 1e6) / count,
       writtenBytes: writtenBytes === undefined ? null : ((writtenBytesOf(pids) ?? 0) - writtenBytes) / count,
       diskBytes: disk ? ((diskCountersOf(this.dir) ?? disk).diskBytes - disk.diskBytes) / count : null,
+      paging: {
+        major_faults: (majorFaultsOf(pids) - majorFaults) / count,
+        read_bytes: readBytes === undefined ? null : ((readBytesOf(pids) ?? 0) - readBytes) / count,
+      },
     };
   }
 
@@ -130,6 +165,7 @@ interface CostPerKey {
   readonly cpuUs: number;
   readonly writtenBytes: number | null;
   readonly diskBytes: number | null;
+  readonly paging: Paging;
 }
 
 /** Multiplication by an odd number permutes the 32-bit integers, so that keys are distinct and not inserted in order. */
@@ -137,11 +173,11 @@ function keyOf(n: number): string {
   return (Math.imul(n, 0x9e37_79b1) >>> 0).toString(16).padStart(8, '0');
 }
 
-async function verify(kv: KvObject, numbers: readonly number[]): Promise<void> {
+async function verify(kv: KvObject, valueBytes: number, numbers: readonly number[]): Promise<void> {
   const values = await kv.getMany(numbers.map(keyOf));
   for (const [i, n] of numbers.entries()) {
     const value = values[i];
-    if (value?.length !== VALUE_BYTES || !verifyValue(value, n)) throw new Error(`the value of key ${keyOf(n)} is missing or wrong`);
+    if (value?.length !== valueBytes || !verifyValue(value, n)) throw new Error(`the value of key ${keyOf(n)} is missing or wrong`);
   }
 }
 

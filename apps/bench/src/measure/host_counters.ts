@@ -3,7 +3,7 @@ import { existsSync, readFileSync, statSync } from 'node:fs';
 /** USER_HZ, the unit of times in /proc. */
 const TICKS_PER_SECOND = 100;
 /** Fields of /proc/PID/stat after the program's name, see proc(5). */
-const PROCESS_FIELD = { userTicks: 11, systemTicks: 12 };
+const PROCESS_FIELD = { majorFaults: 9, userTicks: 11, systemTicks: 12 };
 /** Fields of a block device's `stat`, see Documentation/block/stat.rst of Linux. */
 const DEVICE_FIELD = { writtenSectors: 6, flushes: 15 };
 const SECTOR_BYTES = 512;
@@ -11,8 +11,7 @@ const SECTOR_BYTES = 512;
 /** User and system CPU time of all threads of the processes so far. */
 export function cpuSecondsOf(pids: readonly number[]): number {
   return sumOf(pids, (pid) => {
-    const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
-    const fields = stat.slice(stat.lastIndexOf(')') + 2).split(' ');
+    const fields = statFields(pid);
     return (Number(fields[PROCESS_FIELD.userTicks]) + Number(fields[PROCESS_FIELD.systemTicks])) / TICKS_PER_SECOND;
   });
 }
@@ -21,6 +20,17 @@ export function cpuSecondsOf(pids: readonly number[]): number {
 export function writtenBytesOf(pids: readonly number[]): number | undefined {
   if (!existsSync('/proc/self/io')) return undefined;
   return sumOf(pids, (pid) => procField(pid, 'io', 'write_bytes'));
+}
+
+/** Bytes that the processes have read from block devices. Undefined without the kernel's I/O accounting. */
+export function readBytesOf(pids: readonly number[]): number | undefined {
+  if (!existsSync('/proc/self/io')) return undefined;
+  return sumOf(pids, (pid) => procField(pid, 'io', 'read_bytes'));
+}
+
+/** Page faults in which a thread of the processes has waited for a disk. */
+export function majorFaultsOf(pids: readonly number[]): number {
+  return sumOf(pids, (pid) => Number(statFields(pid)[PROCESS_FIELD.majorFaults]));
 }
 
 /** Resident memory of the processes: `RssAnon` is their own, and `RssFile` is mapped page cache, which the kernel can reclaim. */
@@ -47,6 +57,11 @@ export function diskCountersOf(dir: string): DiskCounters | undefined {
 
 export function sumOf<T>(items: readonly T[], valueOf: (item: T) => number): number {
   return items.reduce((sum, item) => sum + valueOf(item), 0);
+}
+
+function statFields(pid: number): string[] {
+  const stat = readFileSync(`/proc/${pid}/stat`, 'utf8');
+  return stat.slice(stat.lastIndexOf(')') + 2).split(' ');
 }
 
 function procField(pid: number, file: string, name: string): number {
