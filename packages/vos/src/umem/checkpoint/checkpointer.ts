@@ -154,10 +154,12 @@ export class Checkpointer {
     const { store, log, room } = this.index;
     const { dataFile, durability, onEvent } = this.options;
     const { count: entries, bytes } = frozen;
+    const idleMerge = this.idleMerger?.suspend();
     const started = performance.now();
     onEvent?.({ type: 'checkpointBegun', entries, bytes });
     // nothing may reach LMDB before the log has it, or a crash could leave half of a batch there
-    await Promise.all([logged, this.idleMerger?.suspend()]);
+    await logged;
+    if (idleMerge) await idleMerge;
     if (durability === 'none') await log.sync();
     // what the log held of the data file is given up with it
     if (hasLoggedData) await this.drainData?.();
