@@ -26,8 +26,10 @@ export const LayoutVersion = {
   LOG_SEGMENTS: 4,
   /** A large index keeps recent dkeys in levels. */
   DKEY_LEVELS: 5,
+  /** Containers have a change log. */
+  CHANGE_LOG: 6,
 } as const;
-export const LAYOUT_VERSION = LayoutVersion.DKEY_LEVELS;
+export const LAYOUT_VERSION = LayoutVersion.CHANGE_LOG;
 export const LAYOUT_VERSION_MIN = LayoutVersion.FIRST;
 const BYTES = 4096;
 const PATH_AT = 44;

@@ -117,7 +117,7 @@ describe('versions', () => {
     for (const version of [DF_VERSION.V1, DF_VERSION.V2_4, DF_VERSION.CURRENT]) {
       await create({ version });
       const pool = await vosPoolOpen({ dir, uuid });
-      expect(pool.query()).toMatchObject({ formatVersion: version, layoutVersion: 5, compat: 0n, incompat: 0n });
+      expect(pool.query()).toMatchObject({ formatVersion: version, layoutVersion: 6, compat: 0n, incompat: 0n });
       await pool.close();
       await vosPoolDestroy(dir);
     }
