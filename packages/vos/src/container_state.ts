@@ -2,6 +2,7 @@ import { DaosError, EPOCH_MAX, type Epoch, type Uuid } from '@daos/common';
 
 import { Exclusion } from './aggregate/exclusion.js';
 import { HistoryCost } from './aggregate/history_cost.js';
+import { ChangeLog } from './changes/change_log.js';
 import { Superseded } from './superseded/superseded.js';
 import type { VosContainerChange } from './container_changes.js';
 import { ActiveRows } from './dtx/active_rows.js';
@@ -37,6 +38,7 @@ interface Arrivals {
 export class Container {
   readonly no: number;
   readonly heads: Heads;
+  readonly changes: ChangeLog;
   readonly committed: CommittedRows;
   readonly dtx: DtxTable;
   readonly holds = new ObjectHolds();
@@ -73,6 +75,7 @@ export class Container {
     this.lastWrite = lastWrite;
     this.no = row.no;
     this.heads = store.heads;
+    this.changes = new ChangeLog(store, row.no);
     this.exclusion = new Exclusion(store.aggregated);
     this.active = new ActiveRows(store.umem, row.no);
     this.committed = new CommittedRows(store.umem, row.no, {
@@ -82,7 +85,7 @@ export class Container {
     });
     this.modBound = store.now();
     this.aggregatedTo = this.modBound;
-    this.dtx = new DtxTable(store, this.active, this.committed, () => this.modBound, usage);
+    this.dtx = new DtxTable(store, this.active, this.committed, () => this.modBound, usage, this.changes);
     this.newer = new NewerSearch(this);
     this.fresh = new FreshWrites(store.umem);
     this.dtx.reindex();
@@ -151,7 +154,7 @@ export class Container {
   /** What aggregation has to know. */
   get changed(): VosContainerChange {
     const { uuid, hae, lastWrite } = this;
-    return this.historyCost.exceedsAggregation(this.objectCount) ? { uuid, hae, lastWrite, isSlowed: true } : { uuid, hae, lastWrite };
+    return this.historyCost.exceedsAggregation ? { uuid, hae, lastWrite, isSlowed: true } : { uuid, hae, lastWrite };
   }
 
   checkOpen(): void {
@@ -228,6 +231,7 @@ export class Container {
   /** Called when a batch ends, after the heads were written. */
   writeBack(): void {
     this.fresh.batchEnds();
+    this.changes.writeBack();
     this.dtx.batchEnds();
     this.active.writeBack();
     this.committed.writeBack();

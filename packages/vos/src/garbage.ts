@@ -251,6 +251,7 @@ export class Garbage {
     });
     // and what is known of its transactions
     if (!isEmpty || !TRANSACTION_SPACES.every((space) => this.removeBelow(space, containerNo, () => true))) return false;
+    if (!this.removeBelow(Space.CHANGE, containerNo, () => true)) return false;
     this.counts.conts++;
     return true;
   }

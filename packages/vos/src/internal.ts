@@ -1,4 +1,5 @@
 // For the packages of this project only: not part of the public API.
+export { vosChanges, vosChangesBackfill, vosNeedsAggregation, vosTracksChanges, type VosChange } from './changes/changes.js';
 export { MINOR_MAX, MINOR_REPLAY } from './ilog/punch_mark.js';
 export { vosShardOverwrite } from './migrate/import.js';
 export { forgetDkey as vosDkeyDiscard } from './migrate/renew.js';

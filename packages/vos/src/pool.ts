@@ -3,6 +3,7 @@ import { getLogger } from '@daos/gurt';
 import type { Vea } from '@daos/vea';
 
 import { Superseded } from './superseded/superseded.js';
+import { ChangeLog } from './changes/change_log.js';
 import { ContainerHandle } from './container.js';
 import { ContainerChanges, type VosContainerChange } from './container_changes.js';
 import { OpenContainer } from './open_container.js';
@@ -69,7 +70,9 @@ export class PoolHandle implements VosPool {
     if (this.rows.get(uuid)) throw new DaosError('EXIST', `container ${uuid} already exists`);
     // a full pool must still admit rebuilds, and handles that delete
     this.store.space.checkUpdate(64, 0, VosFlag.REBUILD);
-    this.rows.put(uuid, { no: this.store.heads.takeNo(), hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
+    const no = this.store.heads.takeNo();
+    new ChangeLog(this.store, no).markComplete();
+    this.rows.put(uuid, { no, hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
     this.superseded.set(uuid.toLowerCase(), new Superseded());
     this.usages.set(uuid.toLowerCase(), new Usage(true));
     await this.store.umem.durable();

@@ -27,6 +27,8 @@ export interface Store {
   dtxHorizonSeconds(container: Uuid): number;
   /** The pool's part of the target's timestamp cache. */
   readonly timestamps: PoolTimestamps;
+  /** False for a layout that earlier releases may write to. */
+  readonly hasChangeLog: boolean;
   /** What aggregations have done. */
   readonly aggregated: AggregateCounts;
 }

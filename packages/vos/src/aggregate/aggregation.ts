@@ -1,6 +1,7 @@
 import { DaosError, EPOCH_MAX, IodType, isDaosError, type Epoch, type EpochRange } from '@daos/common';
 import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 
+import { ChangePass, type KeyVisit } from '../changes/change_pass.js';
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
@@ -30,6 +31,7 @@ import {
   stampOf,
   type PunchStamp,
   type AggregationContext,
+  type Outcome,
 } from './aggregation_context.js';
 
 /** A discard waits for the object. */
@@ -37,13 +39,15 @@ class GivenWay extends Error {}
 
 /**
  * Rewrites the history of a container between two epochs, so that only what is seen at the range's end is left of it.
- * It walks objects, dkeys, akeys and values in slices; whatever it holds on to is looked up again in each slice, so
+ * It visits the keys that the change log names in slices; whatever it holds on to is looked up again in each slice, so
  * writers, readers and transactions go on meanwhile.
  */
 export class Aggregation {
   private readonly work: AggregationContext;
-  /** What has nothing newer than this needs no work. */
-  private readonly filter: Epoch;
+  /** Earlier passes have covered the epochs up to this one. */
+  private readonly since: Epoch;
+  /** In the current visit, an akey with nothing newer than this needs no work. */
+  private filter: Epoch = 0n;
   private readonly isValuesOnly: boolean;
   /** The object that it holds. */
   private heldNo: number | undefined;
@@ -72,7 +76,7 @@ export class Aggregation {
       counts: container.store.aggregated,
     };
     this.isValuesOnly = options.valuesOnly !== undefined;
-    this.filter = options.valuesOnly?.since ?? (flags & AggregateFlag.FORCE_SCAN ? range.lo - 1n : container.hae);
+    this.since = options.valuesOnly?.since ?? (flags & AggregateFlag.FORCE_SCAN ? range.lo - 1n : container.hae);
   }
 
   /** How long its slices have held the thread. */
@@ -92,12 +96,11 @@ export class Aggregation {
     try {
       // what it covers is kept while it is open, and it may be committed by the time the walk comes to its own records
       if (container.dtx.hasWrittenIn(work.range)) work.outcome.isBusy = true;
-      await this.objects();
-      const { isBusy, isOutOfSpace, checksumErrors, contradictions } = work.outcome;
-      container.checkOpen();
-      const isComplete = !isBusy && !isOutOfSpace && contradictions.length === 0;
       // it may have passed by what came in meanwhile
-      const isAll = (): boolean => isComplete && (this.isValuesOnly || arrivals.oldest > work.range.hi);
+      const isAll = (): boolean => isComplete(work.outcome) && (this.isValuesOnly || arrivals.oldest > work.range.hi);
+      await this.keys(isAll);
+      const { checksumErrors, contradictions } = work.outcome;
+      container.checkOpen();
       if (isAll() && !this.isValuesOnly) container.setHae(work.range.hi);
       container.store.space.rowsRemoved();
       await container.store.umem.durable();
@@ -119,23 +122,45 @@ export class Aggregation {
     }
   }
 
+  /** `isAll`: nothing was left out so far. */
+  private async keys(isAll: () => boolean): Promise<void> {
+    const { container, work, visit } = this;
+    if (!container.store.hasChangeLog) return this.objects();
+    const pass = new ChangePass(work, this.since);
+    const isForced = (work.flags & AggregateFlag.FORCE_SCAN) !== 0;
+    if (container.changes.isComplete && !isForced) return this.isValuesOnly ? pass.preview(visit) : pass.run(visit);
+    await this.objects();
+    if (this.isValuesOnly) return;
+    await pass.run(async (object, dkey, since) => (since < this.since ? visit(object, dkey, since) : isAll()));
+  }
+
   private async objects(): Promise<void> {
     const { container, work } = this;
     const rows = new ChildRows(container.store, Space.OBJECT, container.no);
     for (let page = rows.page(); page; page = rows.page()) {
       for (const { key, value } of page) {
         // highest write epoch, punches included
-        if (viewOf(value).getBigUint64(OBJECT_MAX_WRITE_AT) > this.filter) {
+        if (viewOf(value).getBigUint64(OBJECT_MAX_WRITE_AT) > this.since) {
           const head = container.store.heads.at(key);
-          if (head) await this.held(head);
+          if (head) await this.visit(head, undefined, this.since);
         } else work.counts.objs.skipped++;
         if (work.pacer.spend('scan')) await work.pacer.pause();
       }
     }
   }
 
-  /** Keeps discards away from an object, and waits until they are done. */
-  private async held(head: Head): Promise<void> {
+  private readonly visit: KeyVisit = async (object, dkey, since) => {
+    const { outcome, pacer } = this.work;
+    const contradictions = outcome.contradictions.length;
+    this.filter = since;
+    const isBusy = await this.held(object, dkey);
+    if (isBusy) outcome.isBusy = true;
+    if (pacer.isSpent) await pacer.pause();
+    return !isBusy && !outcome.isOutOfSpace && outcome.contradictions.length === contradictions;
+  };
+
+  /** Keeps discards away from an object, and waits until they are done. True when something is left for later. */
+  private async held(head: Head, dkey: Head | undefined): Promise<boolean> {
     const release = await holdObject(this.work, head.no, 'aggregate');
     this.heldNo = head.no;
     this.stripe = this.options.stripeOf?.(unitOidDecode(head.key).oid);
@@ -146,10 +171,10 @@ export class Aggregation {
           'aggregation keeps the keys and punches of an object that is being copied',
         );
       const path = new Path(this.container.store.heads, head, undefined);
-      if (path.current() && (await this.level(path))) this.work.outcome.isBusy = true;
+      return await (dkey ? this.oneDkey(path, dkey) : this.level(path));
     } catch (error) {
       if (!(error instanceof GivenWay)) throw error;
-      this.work.outcome.isBusy = true;
+      return true;
     } finally {
       this.heldNo = undefined;
       release();
@@ -175,6 +200,21 @@ export class Aggregation {
     return isBusy || (!this.isValuesOnly && this.finish(path, punch));
   }
 
+  /** As `level` for an object, but below it only one dkey. */
+  private async oneDkey(path: Path, dkey: Head): Promise<boolean> {
+    const { range, counts } = this.work;
+    if (!path.current()) return false;
+    counts.objs.scanned++;
+    checkNotCorruptAt('an object', path);
+    if (!this.isValuesOnly && this.detachIfPunched(path)) return false;
+    const isBusy = await this.level(new Path(this.container.heads, dkey, path));
+    const log = path.current()?.log;
+    if (isBusy || this.isValuesOnly || !log) return isBusy;
+    // a punch may go only after all dkeys that it hides, in the visit of the whole object
+    if (log.entries().some(({ epoch, punchMinor }) => punchMinor > 0 && isIn(range, epoch))) return false;
+    return this.finish(path, this.stamp(path));
+  }
+
   private stamp(path: Path): PunchStamp {
     return stampOf(path.stateAt(this.work.range.hi, this.work.view));
   }
@@ -197,14 +237,15 @@ export class Aggregation {
     return isBusy;
   }
 
-  /** False when an akey was not changed since the last aggregation, and nothing above it was punched. */
+  /** False when an akey was not changed since the last aggregation, and no punch above it may be collapsed. */
   private mayNeedWork(parent: Path, value: Uint8Array): boolean {
     const { filter, work } = this;
     const view = viewOf(value);
     if (view.getBigUint64(AKEY_MAX_EPOCH_AT) > filter) return true;
     const newest = AkeyHead.newestLogEpoch(view);
     if (newest === undefined || newest > filter) return true;
-    return parent.stateAt(work.range.hi, work.view).punch.epoch > filter;
+    const { epoch } = parent.stateAt(work.range.hi, work.view).punch;
+    return epoch > filter || (epoch > 0n && epoch >= work.range.lo);
   }
 
   private async values(path: Path, { kind }: AkeyHead): Promise<boolean> {
@@ -256,6 +297,10 @@ export class Aggregation {
       throw error;
     }
   }
+}
+
+function isComplete({ isBusy, isOutOfSpace, contradictions }: Outcome): boolean {
+  return !isBusy && !isOutOfSpace && contradictions.length === 0;
 }
 
 /** Whether there is a punch at an epoch or later. */

@@ -25,8 +25,8 @@ export class HistoryCost {
     this.writes = 0;
   }
 
-  /** Whether that is more than an aggregation would take, which looks at each object, too. */
-  exceedsAggregation(objects: number): boolean {
-    return this.passedEntries >= PASSED_MIN + PASSED_PER_WRITE * this.writes + objects;
+  /** Whether that is more than an aggregation would take. */
+  get exceedsAggregation(): boolean {
+    return this.passedEntries >= PASSED_MIN + PASSED_PER_WRITE * this.writes;
   }
 }

@@ -1,6 +1,7 @@
 import { DaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
 import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt';
 
+import type { ChangeLog } from '../changes/change_log.js';
 import type { Store } from '../store.js';
 import type { Usage } from '../usage/usage.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxIdentity, type DtxRecord } from './active_dtx.js';
@@ -41,6 +42,7 @@ export class DtxTable implements OpenTransactions {
     /** Modifications in transactions at or below this epoch come too late. */
     private readonly modBound: () => Epoch,
     private readonly usage: Usage,
+    private readonly changes: ChangeLog,
   ) {
     this.written = new WrittenRecords(store);
   }
@@ -269,7 +271,7 @@ export class DtxTable implements OpenTransactions {
     if (!dtx) return;
     this.store.umem.touch();
     if (isCommitted) for (const record of dtx.records) this.written.settle(dtx, record);
-    else for (const record of dtx.records.toReversed()) this.written.takeBack(dtx, record);
+    else this.takeBack(dtx);
     this.drop(dtx);
     handle.owner = 0;
   }
@@ -426,10 +428,15 @@ export class DtxTable implements OpenTransactions {
   private undo(dtx: ActiveDtx): void {
     assert(!dtx.has(DtxFlag.PARTIAL_COMMITTED), 'a committed transaction is never rolled back');
     this.store.umem.touch();
-    for (const record of dtx.records.toReversed()) this.written.takeBack(dtx, record);
+    this.takeBack(dtx);
     if (dtx.records.length > 0) this.usage.invalidate();
     dtx.state = DtxState.ABORTED;
     this.drop(dtx);
+  }
+
+  private takeBack(dtx: ActiveDtx): void {
+    for (const record of dtx.records.toReversed()) this.written.takeBack(dtx, record);
+    if (dtx.records.some(({ kind }) => kind === 'log')) this.changes.noteAbort(dtx.epoch);
   }
 
   private add(dtx: ActiveDtx): void {

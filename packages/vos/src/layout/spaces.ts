@@ -8,6 +8,10 @@
  *   DEAD        · type, no                                → (empty) object, dkey or akey removed in the background
  *   DTX_ACTIVE  · container no, owner                     → transaction that is not decided yet
  *   DTX_COMMITTED · container no, sequence                → transactions committed in one batch
+ *   CHANGE      · container no, COMPLETE                  → (empty) the change log covers the whole history
+ *   CHANGE      · container no, FILED, first epoch of an interval, oid, sort key → (empty) changed in that interval
+ *   CHANGE      · container no, PENDING, first epoch of a tick, no → changes that are not aggregated yet
+ *   CHANGE      · container no, ABORTED, epoch            → (empty) a transaction was rolled back
  *   FREE        · block                                   → blocks (free extents of the data file)
  *   VEA         · DESCRIPTOR                              → what the data file's space is
  *   VEA         · CHUNK, block                            → run of blocks that is handed out in units
@@ -32,6 +36,7 @@ export const Space = {
   DEAD: 0x22,
   DTX_ACTIVE: 0x24,
   DTX_COMMITTED: 0x25,
+  CHANGE: 0x2c,
   FREE: 0x30,
   VEA: 0x31,
   OBJECT: 0x40,
@@ -51,6 +56,10 @@ export const Meta = { LOG: 0, COUNTERS: 1, SCRUBBED: 2, LEVELS: 3 } as const;
 
 /** Second byte of VEA keys. */
 export const VeaRow = { DESCRIPTOR: 0, CHUNK: 1, WORDS: 2, HINT: 3 } as const;
+
+/** Kinds of CHANGE rows. */
+export const ChangeRow = { COMPLETE: 0, FILED: 1, PENDING: 2, ABORTED: 3 } as const;
+export type ChangeRow = (typeof ChangeRow)[keyof typeof ChangeRow];
 
 /** Width class that marks single values in the VALUE space. */
 export const SINGLE_CLASS = 0xff;

@@ -100,6 +100,7 @@ class Import {
   /** What the other shard says of the dkey. */
   private dkeyLog: CopiedLog = { entries: [], isCorrupted: false };
   private akey: AkeyHead | undefined;
+  private noted: { readonly dkey: DkeyHead | undefined; readonly epoch: Epoch } | undefined;
   private oldest: Epoch | undefined;
   private newest: Epoch = 0n;
   private records = 0;
@@ -254,6 +255,7 @@ class Import {
       const theirs = this.dkeyLog.entries.find((entry) => entry.epoch === epoch);
       if (dkey.log.at(epoch)?.punchMinor === theirs?.punchMinor || !dkey.log.dropPunch(epoch)) continue;
       if (theirs) dkey.log.merge(theirs);
+      this.note(epoch);
       this.changes++;
       this.container.heads.modified(dkey);
     }
@@ -273,6 +275,7 @@ class Import {
     if (record.isExtent) extents.write(akey, stored);
     else singles.write(akey, stored);
     this.container.heads.modified(akey);
+    this.note(epoch);
     this.records++;
     this.bytes += record.dataBytes;
   }
@@ -311,6 +314,7 @@ class Import {
         log.abort(entry.epoch, own.owner);
       }
       if (!log.merge(entry, owner)) continue;
+      if (row.kind !== 'object' || entry.punchMinor > 0) this.note(entry.epoch);
       this.changes++;
       if (owner !== 0) this.container.dtx.record(owner, { kind: 'log', place: head, epoch: entry.epoch, minor: 0, lo: 0n, hi: 0n });
       // at once: a later entry may have to wait, and a retry skips this one
@@ -329,6 +333,14 @@ class Import {
     const owner = this.container.dtx.adopt(dtx, oid, dkey || isPunch ? { oid, dkey } : undefined);
     this.mode.onDoubt?.();
     return owner;
+  }
+
+  /** Logs a change of the current dkey, or of the object before the first one. */
+  private note(epoch: Epoch): void {
+    const { dkey, noted } = this;
+    if (noted?.epoch === epoch && noted.dkey === dkey) return;
+    this.noted = { dkey, epoch };
+    this.container.changes.note(epoch, above(this.object), dkey);
   }
 
   private met(epoch: Epoch): void {

@@ -32,11 +32,14 @@ export function markCorruption(container: Container, request: VosMarkCorruption)
   if (epoch > object.maxWrite) object.maxWrite = epoch;
   create(object, epoch);
   const marked: Head[] = [];
-  if (!dkey) marked.push(object);
-  else {
+  if (!dkey) {
+    marked.push(object);
+    container.changes.note(epoch, object, undefined);
+  } else {
     const dkeyHead = heads.findDkey(object.no, dkey, flavours.dkey) ?? heads.newDkey(object.no, dkey, flavours.dkey);
     create(dkeyHead, epoch);
     heads.modified(dkeyHead);
+    container.changes.note(epoch, object, dkeyHead);
     if (!akeys) marked.push(dkeyHead);
     for (const akey of akeys ?? []) {
       const akeyHead = heads.findAkey(dkeyHead.no, akey, flavours.akey) ?? heads.newAkey(dkeyHead.no, akey, flavours.akey);

@@ -86,6 +86,7 @@ export class Punch {
     const object = this.touched(this.objectFor(request, target));
     scope.log(object, true);
     scope.wrote(object.no);
+    this.container.changes.note(scope.epoch, object, undefined);
     this.countPunched(target);
   }
 
@@ -102,6 +103,7 @@ export class Punch {
     const dkey = this.dkeyFor(request, parent, target, key);
     scope.log(dkey, true);
     scope.wrote(parent.no, dkey.no);
+    this.container.changes.note(scope.epoch, parent, dkey);
     this.countPunched(target);
   }
 
@@ -140,6 +142,7 @@ export class Punch {
     const parent = this.touched(this.objectFor(request, object));
     const head = this.dkeyFor(request, parent, dkey, key);
     scope.wrote(parent.no, head.no);
+    container.changes.note(scope.epoch, parent, head);
     akeys.forEach((akey, i) => {
       const { head: known, tsPlace } = targets[i] as Target;
       // an akey named twice was made by the first mention

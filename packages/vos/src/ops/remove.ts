@@ -26,6 +26,7 @@ export function arrayRemove(container: Container, { oid, flavours, epr, dkey, ak
   // an index that takes no more modifications says so before anything in memory has changed
   umem.touch();
   const removals = extents.removeAll(head, recx.idx, hi, epr);
+  for (const { epoch } of removals) container.changes.note(epoch, object, dkeyHead);
   if (removals.length > 0) heads.modified(head);
   container.usage.invalidate();
   return umem.durable();

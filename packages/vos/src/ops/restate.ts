@@ -5,7 +5,7 @@ import type { VosPastExtent, VosRestate } from '../contract/requests.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { Intent } from '../dtx/view.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
-import type { AkeyHead, ObjectHead } from '../layout/head.js';
+import type { AkeyHead, DkeyHead, ObjectHead } from '../layout/head.js';
 import type { VosUpdate } from '../types.js';
 import { MINOR_RESTATED } from '../value/extent/extent_ref.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
@@ -36,7 +36,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
   scope.begin(handle.epoch, handle);
   const apply = (places: readonly Place[]): void => {
     container.checkOpen();
-    const { object, head } = arrayOf(container, request);
+    const { object, parent, head } = arrayOf(container, request);
     scope.apply(oid, dkey);
     let oldest: Epoch = handle.epoch;
     extents.forEach((extent, i) => {
@@ -49,6 +49,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
       if (epoch < oldest) oldest = epoch;
       // this shard may have had no part in the write of that epoch, and aggregation passes by what was not written to
       container.wrote(epoch);
+      container.changes.note(epoch, object, parent);
       if (epoch > object.maxWrite) object.maxWrite = epoch;
     });
     store.heads.modified(object);
@@ -75,20 +76,23 @@ export async function restateArray(container: Container, request: VosRestate, ha
   await store.umem.durable();
 }
 
-function arrayOf(container: Container, { oid, flavours, dkey, akey, size, extents }: VosRestate): { object: ObjectHead; head: AkeyHead } {
+function arrayOf(
+  container: Container,
+  { oid, flavours, dkey, akey, size, extents }: VosRestate,
+): { object: ObjectHead; parent: DkeyHead; head: AkeyHead } {
   const { heads, extents: stored } = container.store;
   const object = heads.findObject(container.no, oid);
   if (object && container.holds.isDiscarding(object.no)) throw new DaosError('UPDATE_AGAIN', 'the object is being discarded');
   const dkeyHead = object && heads.findDkey(object.no, dkey, flavours.dkey);
   const head = dkeyHead && heads.findAkey(dkeyHead.no, akey, flavours.akey);
-  if (!object || head?.kind !== IodType.ARRAY) throw new DaosError('NONEXIST', 'the array does not exist');
+  if (!object || !dkeyHead || head?.kind !== IodType.ARRAY) throw new DaosError('NONEXIST', 'the array does not exist');
   if (head.recordSize !== size)
     throw new DaosError('INVAL', `record size ${size} does not match the array's record size ${head.recordSize}`);
   for (const { recx, epoch } of extents) {
     const ref = { lo: recx.idx, hi: recx.idx + recx.nr - 1n, epoch, minor: MINOR_RESTATED };
     if (stored.find(head, ref)) throw new DaosError('EXIST', `an extent at record ${recx.idx} of epoch ${epoch} already exists`);
   }
-  return { object, head };
+  return { object, parent: dkeyHead, head };
 }
 
 function recordOf(

@@ -247,6 +247,7 @@ export class Update {
     const dkey = this.dkey ?? this.made(heads.newDkey(object.no, request.dkey, flavours.dkey), this.dkeyTs);
     this.logCreation(dkey, this.dkeyExists);
     scope.wrote(object.no, dkey.no);
+    container.changes.note(epoch, object, dkey, this.dkey !== undefined || object.log.count > 1 || request.iods.some(mayMerge));
     const nextPlace = places[Symbol.iterator]();
     let usedBytes = this.dkeyExists ? 0 : USAGE_PER_KEY_BYTES + request.dkey.length;
     for (let i = 0; i < request.iods.length; i++) {
@@ -361,6 +362,10 @@ export class Update {
     if (next.done || !next.value) return undefined;
     return this.space.publish(next.value);
   }
+}
+
+function mayMerge({ recxs }: Iod): boolean {
+  return recxs.length > 1;
 }
 
 /** Reads a level's log; nothing is there when the level is not. DER_DATA_LOSS when it is marked corrupt. */

@@ -298,6 +298,7 @@ function storeOf(umem: LmdbUmem, heads: Heads, data: DataStore, superblock: Supe
     dtxHorizonSeconds: params.dtxHorizonSeconds ?? (() => Infinity),
     nowSeconds: params.nowSeconds ?? (() => Math.floor(Date.now() / 1000)),
     timestamps: timestamps.forPool(),
+    hasChangeLog: superblock.layoutVersion >= LayoutVersion.CHANGE_LOG,
     aggregated: newAggregateCounts(),
   };
 }

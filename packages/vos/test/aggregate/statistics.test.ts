@@ -26,6 +26,8 @@ describe('the statistics of aggregation', () => {
       failures: 0,
     });
     await rig.aggregate(10, 19);
+    expect(rig.test.pool.aggregateStatistics().objs).toMatchObject({ scanned: 1, skipped: 0 });
+    await rig.aggregate(10, 19, AggregateFlag.FORCE_SCAN);
     expect(rig.test.pool.aggregateStatistics()).toMatchObject({ objs: { scanned: 1, skipped: 1 }, singvs: 3 });
   });
 

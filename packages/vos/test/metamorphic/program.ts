@@ -88,6 +88,7 @@ export class Program {
     const epochs = this.epochsToCheck();
     const kept = history.restarted(await observe(context, epochs), (model) => expected(context, epochs, model));
     context.open = context.transactions.filter(({ tx }) => history.model.stateOf(tx) === 'prepared');
+    this.upkeep.checkChangeLog();
     return kept;
   }
 

@@ -4,6 +4,7 @@ import { seededRandom } from '@daos/gurt';
 import { MERGE_WINDOW } from '../../src/aggregate/merge_plan.js';
 import type { YieldHook } from '../../src/aggregate/pacer.js';
 import { AggregateFlag } from '../../src/index.js';
+import { unlogged } from '../changes/stored_changes.js';
 import { unitOid } from '../fixture.js';
 import { turn } from '../umem/faulty_disk.js';
 import { EPOCH_NEWEST, type Context } from './context.js';
@@ -30,7 +31,7 @@ export class Upkeep {
     const { random, world } = context;
     const range = this.nextRange();
     if (!range || world.isIndexDown) return;
-    const flags = range.lo === 0n ? AggregateFlag.FORCE_SCAN | (random.below(2) * AggregateFlag.FORCE_MERGE) : random.below(4);
+    const flags = range.lo === 0n ? random.below(2) * AggregateFlag.FORCE_MERGE : random.below(4);
     context.note(`aggregate ${range.lo}..${range.hi} flags ${flags}`);
     const run = new Beside(context, this.beside, random.below(3) === 0 ? 0 : random.below(STEPS_BESIDE_MAX));
     const wasHindered = context.isHindered;
@@ -57,7 +58,16 @@ export class Upkeep {
     } else if ('error' in outcome) this.checkFailure(outcome.error);
     else if (!outcome.isComplete && !wasHindered && run.steps === 0 && !world.isFaulty) {
       throw new Mismatch('aggregation: incomplete, although nothing stood in its way');
-    } else context.met.aggregations++;
+    } else {
+      context.met.aggregations++;
+      if (!world.isFaulty) this.checkChangeLog();
+    }
+  }
+
+  checkChangeLog(): void {
+    const { container, snapshots, aggregated } = this.context;
+    const missing = [snapshots, [aggregated || 1n]].flatMap((bounds) => unlogged(container, bounds));
+    if (missing.length > 0) throw new Mismatch(`change log: omits ${missing.join(', ')}`);
   }
 
   /** Nothing else is under way: what a crash left of a discard would be in no state that the model knows. */

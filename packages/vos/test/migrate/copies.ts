@@ -3,6 +3,7 @@ import type { Random } from '@daos/gurt';
 
 import { AggregateFlag, DtxHandle, vosShardCopy, vosShardDigests, vosShardExport, type DtxId, type VosContainer } from '../../src/index.js';
 import type { Rig } from '../aggregate/rig.js';
+import { unlogged } from '../changes/stored_changes.js';
 import { HASHED, array, bytes, single, unitOid } from '../fixture.js';
 
 const OPEN_MAX = 3;
@@ -148,6 +149,7 @@ export class Copies {
   }
 
   async compare(): Promise<void> {
+    expect(unlogged(this.young.container, [this.aggregated || 1n])).toEqual([]);
     for (let epoch = this.aggregated; epoch <= this.epoch; epoch++) {
       if (epoch > this.copied && epoch < this.valuesTo) continue;
       const [seen, wanted] = [await this.young.see(epoch), await this.old.see(epoch)];

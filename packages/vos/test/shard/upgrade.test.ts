@@ -5,7 +5,9 @@ import { fileURLToPath } from 'node:url';
 import { gunzipSync } from 'node:zlib';
 
 import { vosPoolUpgradeLayout, vosPoolOpen, type VosContainer, type VosPool } from '../../src/index.js';
+import { vosChangesBackfill } from '../../src/internal.js';
 import { poolOpen } from '../../src/shard/open_shards.js';
+import { changed, storedEpochs } from '../changes/stored_changes.js';
 import { TxObject } from '../dtx/dtx_fixture.js';
 import { HASHED, TestObject, array, bytes, single, unitOid } from '../fixture.js';
 import { expectCycles } from '../ilog/cycles.js';
@@ -196,7 +198,7 @@ describe('checksums of the index (layout 3)', () => {
     await expectShard(dir, 2);
     await vosPoolUpgradeLayout(dir);
     await vosPoolUpgradeLayout(dir);
-    await expectShard(dir, 5);
+    await expectShard(dir, 6);
   });
 
   it('are added or not when a crash interrupts the upgrade, depending on the superblock', async () => {
@@ -208,14 +210,14 @@ describe('checksums of the index (layout 3)', () => {
     for (const copy of [uncommitted, committed]) await cp(join(dir, 'index.mdb'), join(copy, 'index.mdb.upgraded'));
     await cp(join(dir, 'superblock'), join(committed, 'superblock'));
     await expectShard(uncommitted, 2);
-    await expectShard(committed, 5);
+    await expectShard(committed, 6);
   });
 
   it('are read from a stored shard, also after its upgrade', async () => {
     const dir = await unpack('layout-3');
     await expectShard(dir, 3);
     await vosPoolUpgradeLayout(dir);
-    await expectShard(dir, 5);
+    await expectShard(dir, 6);
   });
 });
 
@@ -248,10 +250,40 @@ describe('a stored shard with dkeys in two levels and in its log (layout 5)', ()
   });
 });
 
+describe('the change log (layout 6)', () => {
+  it('of a stored shard has its filed, pending and aborted changes', async () => {
+    const pool = await poolOpen({ dir: await unpack('layout-6'), uuid: POOL });
+    const container = pool.containerOpen(CONTAINER);
+    expect(changed(container, 10n, 20n)).toEqual(['1/a key that is longer than fifteen bytes', '1/filed', '2']);
+    expect(changed(container, 20n)).toEqual(['1/aborted', '1/new', '1/pending']);
+    await container.aggregate({ lo: 0n, hi: 1n << 40n });
+    expect(Object.fromEntries(storedEpochs(container))).toEqual({
+      '1': [],
+      '1/same': [1n, 1n, 1n],
+      '1/filed': [1n, 1n, 11n],
+      '1/a key that is longer than fifteen bytes': [12n, 12n, 12n],
+      '1/new': [21n, 21n, 21n],
+      '1/pending': [1n, 1n, (1n << 33n) + 5n],
+    });
+    await pool.close();
+  });
+
+  it('is refused for an upgraded shard until it is backfilled', async () => {
+    const dir = await unpack('restated');
+    await vosPoolUpgradeLayout(dir);
+    const pool = await poolOpen({ dir, uuid: POOL });
+    const container = pool.containerOpen(CONTAINER);
+    expect(() => changed(container, 8n)).toThrow('DER_NOTSUPPORTED');
+    await vosChangesBackfill(container, [8n]);
+    expect([changed(container, 8n), changed(container, 9n)]).toEqual([['1/dkey'], []]);
+    await pool.close();
+  });
+});
+
 describe('a stored shard with updates that were prepared and not made (format 2 of open transactions)', () => {
-  it.each([2, 5])('has them in layout %d, and they are committed or taken back', async (layout) => {
+  it.each([2, 6])('has them in layout %d, and they are committed or taken back', async (layout) => {
     const dir = await unpack('staged');
-    if (layout === 5) await vosPoolUpgradeLayout(dir);
+    if (layout === 6) await vosPoolUpgradeLayout(dir);
     const pool = await poolOpen({ dir, uuid: POOL });
     const object = new TxObject(pool.containerOpen(CONTAINER));
     const idOf = (n: number) => ({ uuid: `aaaaaaaa-bbbb-4ccc-8ddd-00000000000${n}`, hlc: BigInt(n * 10) });

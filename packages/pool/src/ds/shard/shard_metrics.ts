@@ -50,8 +50,7 @@ export class ShardMetrics {
     };
     for (const [kind, { scanned, skipped, deleted }] of Object.entries({ obj: objs, dkey: dkeys, akey: akeys })) {
       show(`${kind}_scanned`, `scanned ${kind}s`, scanned);
-      // which dkeys have changed is not known: none is passed over
-      if (kind !== 'dkey') show(`${kind}_skipped`, `skipped ${kind}s`, skipped);
+      show(`${kind}_skipped`, `skipped ${kind}s`, skipped);
       show(`${kind}_deleted`, `deleted ${kind}s`, deleted);
     }
     show('deleted_sv', 'deleted single values', counts.singvs);
