@@ -11,6 +11,7 @@ import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool 
 import { jest } from '@jest/globals';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
+import { TURN_MS } from '../src/ds/aggregate/pass.js';
 import {
   AGGREGATOR_TIMING,
   PoolAggregator,
@@ -202,6 +203,43 @@ describe('aggregation of a pool on one target', () => {
     await aggregator.round();
     expect(await read(25n)).toBe('');
     expect(await read(45n)).toBe('d');
+  });
+
+  it.each([20, 200])('aggregates only the interval around a deleted one of %d snapshots', async (count) => {
+    const snapshots = Array.from({ length: count }, (_, i) => BigInt(10 * i + 15));
+    await Promise.all(snapshots.map((epoch, i) => write(epoch - 1n, `${i % 10}`)));
+    [now, history] = [5000n, { ...history, snapshots }];
+    await aggregator.round();
+    const { scanned } = vos.aggregateStatistics().dkeys;
+    history = { ...history, snapshots: snapshots.filter((epoch) => epoch !== 35n), snapshotDeleted: now };
+    aggregator.snapshotDeleted(uuid);
+    await aggregator.round();
+    expect([await read(25n), await read(35n), await read(45n)]).toEqual(['1', '1', '3']);
+    expect(vos.aggregateStatistics().dkeys.scanned - scanned).toBe(1);
+    const scans = telemetry.metric(`pool/${vos.uuid}/vos_aggregation/epr_duration/tgt_0`).snapshot();
+    expect(scans).toMatchObject({ stats: { sampleSize: count + 2 } });
+  });
+
+  it.each(['goes on', 'is left'])('aggregates a container that becomes due during the long pass of another, which %s', async (end) => {
+    const other = uuidGenerate();
+    await vos.containerCreate(other);
+    const small = vos.containerOpen(other);
+    await Promise.all(Array.from({ length: 1000 }, (_, i) => container.punch({ ...AT, dkey: Buffer.from(`${i}`), epoch: 1n })));
+    let nowMs = performance.now();
+    const clock = jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += 0.1));
+    ownTurns.yield = async () => {
+      nowMs += TURN_MS;
+      if (small.query().objectCount === 0) await small.update({ ...AT, epoch: 1n, iods: IODS, values: [Buffer.from('s')] });
+    };
+    const haeOfLong: Epoch[] = [];
+    const encode = async (of: VosContainer): Promise<boolean> => {
+      if (of.uuid === other) haeOfLong.push(container.query().hae);
+      if (of.uuid === other && end === 'is left') await aggregator.leave(uuid);
+      return true;
+    };
+    encoding = { due: () => [], encode, leave: () => undefined };
+    await aggregator.round().finally(() => clock.mockRestore());
+    expect([haeOfLong, small.query().hae, container.query().hae]).toEqual([[0n], now - GAP, end === 'goes on' ? now - GAP : 0n]);
   });
 
   it('leaves what somebody reads as it is, and of what is newer removes overwritten values alone', async () => {

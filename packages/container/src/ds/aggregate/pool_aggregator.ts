@@ -1,13 +1,15 @@
-import { DaosError, hlcToMs, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, hlcToMs, isDaosError, type Epoch, type EpochRange, type Uuid } from '@daos/common';
 import type { SchedRequest } from '@daos/engine';
 import { getLogger, telemetry, type Duration } from '@daos/gurt';
 import { clientTiers, type ReclaimMode } from '@daos/pool/ds';
 import type { AggregateOptions, VosContainer, VosContainerChange, VosPool, VosPoolInfo, VosTier } from '@daos/vos';
+import { vosChangesBackfill, vosNeedsAggregation, vosTracksChanges } from '@daos/vos/internal';
 
 import { untilAborted } from '../background.js';
 import type { StripeEncoding } from './encoding.js';
 import { GrowthWatch } from './growth_watch.js';
 import { AggregationHolds, type AggregationHold } from './holds.js';
+import { Pass } from './pass.js';
 import { aggregationSteps } from './ranges.js';
 import { FAILURE_REST_MS, Rests } from './rests.js';
 import { stripeOf } from './stripe_of.js';
@@ -82,17 +84,12 @@ const SPACE_LOOK_MS = 100;
 /** Space counts as short for this long after a writer was told to wait for it: longer than a client pauses between attempts. */
 const WANTED_MS = 5000;
 
+/** Passes under way at a time: each may hold a merge window and its visited keys in memory. */
+const PASSES_MAX = 8;
+
 const TIERS: readonly VosTier[] = ['scm', 'nvme'];
 
 const log = getLogger('cont');
-
-interface Current {
-  readonly container: Uuid;
-  readonly isSlowed: boolean;
-  readonly lostSnapshot: boolean;
-  readonly stopped: AbortController;
-  readonly done: Promise<void>;
-}
 
 /**
  * Aggregates the containers of one pool on one target, round after round, until it is stopped.
@@ -100,12 +97,12 @@ interface Current {
  * One round: may it run (property `reclaim`; idle in lazy mode, unless space is short or history is costly) → containers that were written to
  * since they were aggregated, or that lost a snapshot → for each: ask the leader for its snapshots, then take the upper
  * bound, then have whole stripes encoded, then aggregate up to each snapshot and up to the bound. A container is looked at once
- * per gap, more often when space is short.
+ * per gap, more often when space is short. Containers take turns, so a long pass delays no other.
  */
 export class PoolAggregator {
   private readonly stopped = new AbortController();
   private running: Promise<void> | undefined;
-  private current: Current | undefined;
+  private readonly passes = new Map<Uuid, Pass>();
   /** Containers that lost a snapshot since they were looked at. */
   private readonly notified = new Set<Uuid>();
   /** Deletions of snapshots that were followed up, by container. */
@@ -143,7 +140,7 @@ export class PoolAggregator {
   async stop(): Promise<void> {
     this.stopped.abort();
     this.host.turns.abort();
-    await this.running;
+    await Promise.all([this.stopPasses([...this.passes.values()]), this.running]);
     this.host.turns.end();
   }
 
@@ -168,8 +165,8 @@ export class PoolAggregator {
     // a hold on everything lasts only until a rebuild has chosen its epoch
     const isHeld = this.holds.epoch > 0n && !this.holds.isAll;
     const canRun = (uuid: Uuid): boolean => !this.transformed.has(uuid) && !this.resting.hasFailed(uuid);
-    if (!isHeld && (this.current?.lostSnapshot || [...this.notified].some((uuid) => canRun(uuid) && this.awaitsFullScan(uuid))))
-      return true;
+    const isJoining = [...this.passes.values()].some(({ lostSnapshot }) => lostSnapshot);
+    if (!isHeld && (isJoining || [...this.notified].some((uuid) => canRun(uuid) && this.awaitsFullScan(uuid)))) return true;
     return vos.containersChanged().some(({ uuid, hae }) => {
       const superseded = vos.supersededEpoch(uuid, tier);
       return canRun(uuid) && superseded > (isHeld ? this.valuesDone(uuid) : hae) && superseded > this.resting.passedTo(uuid);
@@ -185,21 +182,22 @@ export class PoolAggregator {
   async leave(container: Uuid): Promise<void> {
     for (const known of [this.notified, this.followedUp, this.transformed, this.resting, this.valuesTo, this.cellRecords, this.unencoded])
       known.delete(container);
-    if (this.current?.container === container) {
-      this.current.stopped.abort();
-      this.host.turns.wakeup();
-      await this.current.done;
-    }
+    const pass = this.passes.get(container);
+    if (pass) await this.stopPasses([pass]);
     this.host.encoding?.()?.leave(container);
   }
 
   /** Resolves when nothing is aggregated any more. */
   async hold(): Promise<AggregationHold> {
     const hold = this.holds.add(() => this.valuesTo.clear());
-    this.current?.stopped.abort();
-    this.host.turns.wakeup();
-    await this.current?.done;
+    await this.stopPasses([...this.passes.values()]);
     return hold;
+  }
+
+  private async stopPasses(passes: readonly Pass[]): Promise<void> {
+    const ended = passes.map((pass) => pass.stop());
+    this.host.turns.wakeup();
+    await Promise.all(ended);
   }
 
   private async loop(): Promise<void> {
@@ -227,22 +225,51 @@ export class PoolAggregator {
     this.isDormant = false;
   }
 
-  /** One round; for tests also from outside. */
+  /** One round, until no pass is under way; for tests also from outside. */
   async round(): Promise<void> {
-    const reclaim = this.host.reclaim();
-    if (reclaim === 'disabled') return;
+    await this.startPasses();
+    let lookedAtMs = performance.now();
+    while (this.passes.size > 0) {
+      await this.continuePasses();
+      if (this.passes.size === 0 || performance.now() - lookedAtMs < this.roundMs()) continue;
+      await this.startPasses();
+      lookedAtMs = performance.now();
+    }
+  }
+
+  private roundMs(): number {
+    return this.isShort() ? this.timing.pressureRoundMs : this.timing.roundMs;
+  }
+
+  /** Gives each container that is due its first turn. */
+  private async startPasses(): Promise<void> {
+    if (this.host.reclaim() === 'disabled') return;
     const bloated = this.bloated();
     const slowed = new Set([...this.slowed(), ...bloated]);
-    const waits = reclaim === 'lazy' && !this.isShort() && !this.host.isIdle();
+    for (const [uuid, pass] of this.passes) pass.isSlowed ||= slowed.has(uuid);
+    const waits = this.waitsForIdle();
     if (waits && slowed.size === 0) return;
     const due = this.due(slowed);
     // all history is gone that may go: what is used now is in use
-    if (due.size === 0 && !this.holds.isAll && this.holds.epoch === 0n) this.wasShort = false;
-    for (const container of due) {
+    if (due.size + this.passes.size === 0 && this.holds.epoch === 0n) this.wasShort = false;
+    for (const uuid of due) {
+      if (this.passes.has(uuid) || (waits && !slowed.has(uuid))) continue;
+      while (this.passes.size >= PASSES_MAX) await this.continuePasses();
       if (this.stopped.signal.aborted || this.holds.isAll) return;
-      if (!waits || slowed.has(container)) await this.container(container, slowed.has(container));
+      if (!this.host.isDeparting(uuid)) await this.newPass(uuid, slowed.has(uuid)).turn();
     }
     if ([...bloated].some((container) => due.has(container))) this.growth.aggregated(this.host.vos.query());
+  }
+
+  /** Gives each pass a turn. Those that would spend it waiting for an idle target do not delay the others. */
+  private async continuePasses(): Promise<void> {
+    const all = [...this.passes.values()];
+    const urgent = this.waitsForIdle() ? all.filter(({ isSlowed }) => isSlowed) : [];
+    for (const pass of urgent.length > 0 ? urgent : all) await pass.turn();
+  }
+
+  private waitsForIdle(): boolean {
+    return this.host.reclaim() === 'lazy' && !this.isShort() && !this.host.isIdle();
   }
 
   /** Containers with overwritten or punched data, once the shard has grown. */
@@ -283,16 +310,15 @@ export class PoolAggregator {
     return done > this.holds.epoch ? done : this.holds.epoch;
   }
 
-  private async container(uuid: Uuid, isSlowed: boolean): Promise<void> {
-    const stopped = new AbortController();
-    const lostSnapshot = this.awaitsFullScan(uuid);
-    const done = this.aggregate(uuid, AbortSignal.any([stopped.signal, this.stopped.signal]));
-    this.current = { container: uuid, isSlowed, lostSnapshot, stopped, done };
-    await done;
-    this.current = undefined;
+  private newPass(uuid: Uuid, isSlowed: boolean): Pass {
+    const pass = new Pass(this.awaitsFullScan(uuid), (own) => this.aggregate(uuid, own).finally(() => this.passes.delete(uuid)));
+    pass.isSlowed = isSlowed;
+    this.passes.set(uuid, pass);
+    return pass;
   }
 
-  private async aggregate(uuid: Uuid, signal: AbortSignal): Promise<void> {
+  private async aggregate(uuid: Uuid, pass: Pass): Promise<void> {
+    const { signal } = pass;
     const wasNotified = this.notified.delete(uuid);
     try {
       const history = await this.asked(this.host.history(uuid), signal);
@@ -301,8 +327,8 @@ export class PoolAggregator {
       else {
         // one bound for both: a container that is aggregated beyond its last write is not looked at again
         const upper = this.upperBound(history);
-        const isEncoded = await this.encode(uuid, upper, signal);
-        const isAggregated = await this.steps(uuid, history, upper, signal);
+        const isEncoded = await this.encode(uuid, upper, pass);
+        const isAggregated = await this.steps(uuid, history, upper, pass);
         // a pass beside a hold leaves the keys, and none covers a snapshot that was deleted meanwhile
         const passedTo = this.holds.epoch > 0n || this.notified.has(uuid) ? 0n : upper;
         if (!isAggregated && wasNotified) this.notified.add(uuid);
@@ -319,13 +345,13 @@ export class PoolAggregator {
   }
 
   /** False when stripes are left for later. Nobody encodes while data move: what was copied would lack a part of it. */
-  private async encode(uuid: Uuid, upper: Epoch, signal: AbortSignal): Promise<boolean> {
+  private async encode(uuid: Uuid, upper: Epoch, pass: Pass): Promise<boolean> {
     const encoding = this.host.encoding?.();
     if (!encoding || this.holds.epoch > 0n) return true;
     const container = this.host.vos.containerOpen(uuid);
     try {
       const isDone = await encoding.encode(container, upper, async () => {
-        if ((await this.rest(signal)) === 'stop') throw new DaosError('OP_CANCELED', 'nothing is encoded any more');
+        if ((await this.rest(pass)) === 'stop') throw new DaosError('OP_CANCELED', 'nothing is encoded any more');
       });
       if (isDone) this.unencoded.delete(uuid);
       else this.unencoded.add(uuid);
@@ -341,20 +367,22 @@ export class PoolAggregator {
   }
 
   /** False when something was left for later. */
-  private async steps(uuid: Uuid, history: ContHistory, upper: Epoch, signal: AbortSignal): Promise<boolean> {
+  private async steps(uuid: Uuid, history: ContHistory, upper: Epoch, pass: Pass): Promise<boolean> {
     const container = this.host.vos.containerOpen(uuid);
     try {
-      if (this.holds.epoch > 0n) return await this.newerValues(container, history, upper, signal);
+      if (this.holds.epoch > 0n) return await this.newerValues(container, history, upper, pass);
       const { snapshots, snapshotDeleted } = history;
       const { hae } = container.query();
       // an earlier run of the engine that was through with it has left a later epoch as aggregated
       const isFullScan = snapshotDeleted > hae && snapshotDeleted > (this.followedUp.get(uuid) ?? 0n);
-      for (const { range, flags } of aggregationSteps({ hae, snapshots, upper, isFullScan })) {
-        const isComplete = await this.step(container, range, { flags, signal, yield: () => this.rest(signal) });
+      const hasWork = vosTracksChanges(container) ? (range: EpochRange) => vosNeedsAggregation(container, range) : undefined;
+      for (const { range, flags } of aggregationSteps({ hae, snapshots, upper, isFullScan, hasWork })) {
+        const isComplete = await this.step(container, range, { flags, ...this.slicesOf(pass) });
         // what is left must stay above the aggregated epoch, so nothing above may raise that
         if (!isComplete) return false;
       }
       if (isFullScan && upper > 0n) this.followedUp.set(uuid, snapshotDeleted);
+      await vosChangesBackfill(container, snapshots, this.slicesOf(pass));
       return true;
     } finally {
       container.close();
@@ -362,15 +390,15 @@ export class PoolAggregator {
   }
 
   /** What may be done beside a hold. False when something was left for later. */
-  private async newerValues(container: VosContainer, history: ContHistory, upper: Epoch, signal: AbortSignal): Promise<boolean> {
+  private async newerValues(container: VosContainer, history: ContHistory, upper: Epoch, pass: Pass): Promise<boolean> {
     const { uuid } = container;
     const since = this.valuesDone(uuid);
     const steps = aggregationSteps({ hae: since, snapshots: history.snapshots, upper, isFullScan: false, after: this.holds.epoch });
     for (const { range, flags } of steps) {
-      const options = { flags, signal, yield: () => this.rest(signal), valuesOnly: { since } };
+      const options = { flags, ...this.slicesOf(pass), valuesOnly: { since } };
       if (!(await this.step(container, range, options))) return false;
     }
-    if (!signal.aborted && upper > since) this.valuesTo.set(uuid, upper);
+    if (!pass.signal.aborted && upper > since) this.valuesTo.set(uuid, upper);
     return true;
   }
 
@@ -395,15 +423,20 @@ export class PoolAggregator {
     return upper > 0n ? upper : 0n;
   }
 
-  private async rest(signal: AbortSignal): Promise<'tight' | 'slack' | 'stop'> {
+  private slicesOf(pass: Pass): AggregateOptions {
+    return { signal: pass.signal, yield: () => this.rest(pass) };
+  }
+
+  private async rest(pass: Pass): Promise<'tight' | 'slack' | 'stop'> {
+    await pass.makeWay();
     const reclaim = this.host.reclaim();
     const { turns } = this.host;
-    if (reclaim === 'disabled' || signal.aborted) return 'stop';
+    if (reclaim === 'disabled' || pass.signal.aborted) return 'stop';
     if (this.isShort() || this.host.isIdle()) {
       await turns.yield();
       return 'tight';
     }
-    if (this.current?.isSlowed) {
+    if (pass.isSlowed) {
       await turns.sleep(SLOWED_REST_MS);
       return 'tight';
     }

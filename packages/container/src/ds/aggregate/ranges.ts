@@ -10,6 +10,8 @@ export interface AggregationState {
   readonly upper: Epoch;
   /** A snapshot was deleted: what it kept apart is merged, from the beginning. */
   readonly isFullScan: boolean;
+  /** Whether a range that was aggregated before needs it again. Undefined without a change log: all of them are scanned. */
+  readonly hasWork?: ((range: EpochRange) => boolean) | undefined;
   /** Nothing up to this epoch is touched. */
   readonly after?: Epoch;
 }
@@ -24,18 +26,19 @@ export interface AggregationStep {
  * How a container's history is aggregated: up to each snapshot that was not reached before, then from the last snapshot
  * to the upper bound. So all that lies between two snapshots becomes its last state, and each snapshot reads as before.
  */
-export function aggregationSteps({ hae, snapshots, upper, isFullScan, after }: AggregationState): AggregationStep[] {
-  const scan = isFullScan ? AggregateFlag.FORCE_SCAN : 0;
+export function aggregationSteps({ hae, snapshots, upper, isFullScan, hasWork, after }: AggregationState): AggregationStep[] {
+  const scan = isFullScan && !hasWork ? AggregateFlag.FORCE_SCAN : 0;
+  const isDue = (range: EpochRange): boolean => range.lo < range.hi && (range.hi > hae || (isFullScan && (hasWork?.(range) ?? true)));
   const steps: AggregationStep[] = [];
   let lo = after === undefined ? 0n : after + 1n;
   for (const hi of snapshots) {
     if (hi > upper) break;
     if (hi < lo) continue;
-    if (lo < hi && (isFullScan || hi > hae)) {
+    if (isDue({ lo, hi })) {
       steps.push({ range: { lo, hi }, flags: AggregateFlag.FORCE_MERGE | scan });
     }
     lo = hi + 1n;
   }
-  if (lo < upper && (isFullScan || upper > hae)) steps.push({ range: { lo, hi: upper }, flags: scan });
+  if (upper >= hae && isDue({ lo, hi: upper })) steps.push({ range: { lo, hi: upper }, flags: scan });
   return steps;
 }
