@@ -9,7 +9,7 @@ import type { ObjectRules } from '../pool_rules.js';
 import { encodeStripes, type Encoding, type ServingGroup } from './encode_stripes.js';
 import type { ArrayPlace } from './read_cells.js';
 import type { EncoderHost } from './stripe_encoder.js';
-import { arraysIn, leadsIn, objectsIn, stripesIn, type Rest, type WrittenStripe } from './written_stripes.js';
+import { arraysIn, codedDkeysIn, leadsIn, objectsIn, stripesIn, type Rest, type WrittenStripe } from './written_stripes.js';
 
 /** What one transaction encodes at the most. */
 const STRIPES_MAX = 32;
@@ -38,16 +38,22 @@ export class EncodePass {
     this.epr = { lo: since === 0n ? 0n : since + 1n, hi: upTo };
   }
 
-  async run(): Promise<void> {
+  /** `isLogged`: the change log has all that is left to encode. */
+  async run(isLogged: boolean): Promise<void> {
     const { encoding, epr, rest } = this;
     await this.orLater(epr.lo, async () => {
+      if (isLogged) {
+        for await (const { oid, dkey } of codedDkeysIn(encoding.container, epr, rest))
+          await this.orLater(epr.lo, () => this.object(oid, dkey));
+        return;
+      }
       for await (const unit of objectsIn(encoding.container, epr, rest)) {
         if (objectIdIsErasureCoded(unit.oid)) await this.orLater(epr.lo, () => this.object(unit));
       }
     });
   }
 
-  private async object(unit: UnitOid): Promise<void> {
+  private async object(unit: UnitOid, dkey?: Uint8Array): Promise<void> {
     const { encoding, epr, rest } = this;
     const flavours = keyFlavours(unit.oid);
     if (!flavours) return;
@@ -60,7 +66,7 @@ export class EncodePass {
       return;
     }
     const isOwn = leadsIn(erasure, unit.shard % objectClass.groupSize);
-    for await (const array of arraysIn(encoding.container, { oid: unit, flavours }, epr, isOwn, rest)) await this.array(array, group);
+    for await (const array of arraysIn(encoding.container, { oid: unit, flavours, dkey }, epr, isOwn, rest)) await this.array(array, group);
   }
 
   private async array(array: ArrayPlace, group: ServingGroup): Promise<void> {

@@ -1,5 +1,6 @@
-import type { Epoch, EpochRange, UnitOid } from '@daos/common';
+import { objectIdIsErasureCoded, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
 import type { KeyFlavours, VosContainer, VosPage } from '@daos/vos';
+import { vosChanges, type VosChange } from '@daos/vos/internal';
 
 import type { Erasure } from '../../../dc/ec/erasure.js';
 import { PARITY_INDEX, type Stripes } from '../../../ec/stripes.js';
@@ -8,6 +9,8 @@ import type { ArrayPlace } from './read_cells.js';
 /** Entries that are looked at in one go, and pages after which the work rests. */
 const PAGE = 256;
 const PAGES_PER_REST = 16;
+/** Dkeys that are remembered as listed. Beyond that, some are listed again. */
+const LISTED_MAX = 65_536;
 
 /** Lets others work; may end all with an error. */
 export type Rest = () => Promise<void>;
@@ -16,16 +19,29 @@ export async function* objectsIn(container: VosContainer, epr: EpochRange, rest:
   yield* eachOf((anchor) => container.listObjects(epr, PAGE, anchor), rest);
 }
 
-/** Arrays of a shard whose dkeys have a certain cell here, and something that was written in the range. */
+/** The dkeys of erasure-coded objects that the change log has for a range. */
+export async function* codedDkeysIn(container: VosContainer, { lo, hi }: EpochRange, rest: Rest): AsyncGenerator<VosChange> {
+  const params = { since: lo - 1n, until: hi, limit: PAGE, includes: ({ oid }: UnitOid) => objectIdIsErasureCoded(oid) };
+  const listed = new Set<string>();
+  for await (const { oid, dkey } of eachOf((anchor) => vosChanges(container, { ...params, anchor }), rest)) {
+    const name = dkey && `${oid.oid.hi}.${oid.oid.lo}.${oid.shard}.${oid.layoutVersion}.${Buffer.from(dkey).toString('latin1')}`;
+    if (name === undefined || listed.has(name)) continue;
+    if (listed.size >= LISTED_MAX) listed.clear();
+    listed.add(name);
+    yield { oid, dkey };
+  }
+}
+
+/** Arrays of a shard whose dkeys have a certain cell here, and something that was written in the range; of one dkey, if given. */
 export async function* arraysIn(
   container: VosContainer,
-  { oid, flavours }: { readonly oid: UnitOid; readonly flavours: KeyFlavours },
+  { oid, flavours, dkey: only }: VosChange & { readonly flavours: KeyFlavours },
   epr: EpochRange,
   isOwn: (dkey: Uint8Array) => boolean,
   rest: Rest,
 ): AsyncGenerator<ArrayPlace> {
   const where = { oid, flavours, epr, limit: PAGE };
-  for await (const dkey of eachOf((anchor) => container.listDkeys({ ...where, ...anchored(anchor) }), rest)) {
+  for await (const dkey of only ? [only] : eachOf((anchor) => container.listDkeys({ ...where, ...anchored(anchor) }), rest)) {
     if (!isOwn(dkey)) continue;
     for await (const akey of eachOf((anchor) => container.listAkeys({ ...where, dkey, ...anchored(anchor) }), rest)) {
       yield { oid, flavours, dkey, akey };
