@@ -94,6 +94,10 @@ export interface ContainerSpace {
   readonly usedBytes: number;
   /** 0: none. */
   readonly quotaBytes: number;
+  /** Of snapshots and old versions. */
+  readonly retainedBytes: number;
+  /** The limit of used and retained bytes together; 0: none. */
+  readonly totalQuotaBytes: number;
 }
 
 export interface RankSpace {

@@ -29,11 +29,25 @@ export async function querySpace(client: ControlClient, { pools, ranks }: Health
 
 async function queryContainers(client: ControlClient, pool: string, signal: AbortSignal): Promise<ContainerSpace[]> {
   const listed = await poolContainerUsage(client, pool, { signal, timeoutMs: RANK_TIMEOUT_MS }).catch(() => undefined);
-  const containers = (listed?.containers ?? []).flatMap(({ uuid, label, usedBytes, quotaBytes }) =>
-    usedBytes === undefined ? [] : [{ name: label || uuid, usedBytes: Number(usedBytes), quotaBytes: Number(quotaBytes) }],
+  const containers = (listed?.containers ?? []).flatMap(
+    ({ uuid, label, usedBytes, quotaBytes, retainedBytes = 0n, totalQuotaBytes = 0n }) =>
+      usedBytes === undefined
+        ? []
+        : [
+            {
+              name: label || uuid,
+              usedBytes: Number(usedBytes),
+              quotaBytes: Number(quotaBytes),
+              retainedBytes: Number(retainedBytes),
+              totalQuotaBytes: Number(totalQuotaBytes),
+            },
+          ],
   );
-  const share = ({ usedBytes, quotaBytes }: ContainerSpace): number => (quotaBytes === 0 ? 0 : usedBytes / quotaBytes);
-  return containers.sort((a, b) => share(b) - share(a) || b.usedBytes - a.usedBytes).slice(0, CONTAINERS_MAX);
+  const share = ({ usedBytes, quotaBytes, retainedBytes, totalQuotaBytes }: ContainerSpace): number =>
+    Math.max(usedBytes / (quotaBytes || Infinity), (usedBytes + retainedBytes) / (totalQuotaBytes || Infinity));
+  return containers
+    .sort((a, b) => share(b) - share(a) || b.usedBytes + b.retainedBytes - a.usedBytes - a.retainedBytes)
+    .slice(0, CONTAINERS_MAX);
 }
 
 function targetOf({ state, space: [metadata, data] }: PoolQueryTargetInfo): TargetSpace {

@@ -159,10 +159,12 @@ function ContainerUse({ containers, total }: { readonly containers: readonly Con
               <th className="number">Used</th>
               <th className="number">Quota</th>
               <th>Share of quota</th>
+              <th className="number">Snapshots and old versions</th>
+              <th className="number">Total quota</th>
             </tr>
           </thead>
           <tbody>
-            {containers.map(({ name, usedBytes, quotaBytes }) => (
+            {containers.map(({ name, usedBytes, quotaBytes, retainedBytes, totalQuotaBytes }) => (
               <tr key={name}>
                 <td>{name}</td>
                 <td className="number">{formatBytes(usedBytes)}</td>
@@ -172,6 +174,8 @@ function ContainerUse({ containers, total }: { readonly containers: readonly Con
                     <UsageBar usage={{ usedBytes: Math.min(usedBytes, quotaBytes), totalBytes: quotaBytes }} subject={name} />
                   )}
                 </td>
+                <td className="number">{formatBytes(retainedBytes)}</td>
+                <td className="number">{totalQuotaBytes === 0 ? 'none' : formatBytes(totalQuotaBytes)}</td>
               </tr>
             ))}
           </tbody>

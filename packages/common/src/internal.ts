@@ -1,5 +1,6 @@
 export { errnoNameOf } from './disk_error.js';
 export { hedged, type HedgeRules } from './hedged.js';
+export { isQuotaProperty } from './property/container_property.js';
 
 /** Stands for the host of a rank whose address is not known. It is never dialed, and for older clients the kernel refuses it. */
 export const UNKNOWN_HOST = '255.255.255.255';

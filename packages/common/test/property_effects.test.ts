@@ -57,7 +57,8 @@ const CONTAINER_TESTS: SettingsAudit['tests'] = {
   dedup: REFUSED,
   root_oids: ['packages/container: returns given properties', 'tests: finds /, '],
   status: 'packages/container: until its owner states it healthy',
-  quota: 'tests: then only reads and deletions',
+  quota: 'tests: then only reads, overwrites and deletions',
+  total_quota: 'tests: limits snapshots and old versions',
   alloc_oid: 'packages/container: ALLOCED_OID starts the range',
   ec_cell_sz: [
     'packages/container: takes its cell size and redundancy factor from the pool',

@@ -411,3 +411,47 @@ export const CONT_TGT_USAGE = defineRpc({
   request: { pool: f.uuid, targets: f.array(f.u32), effort: f.u32, containers: f.array(f.struct({ uuid: f.uuid, quotaBytes: f.int })) },
   reply: { usages: f.array(f.struct({ isCounted: f.bool, lowBytes: f.int, highBytes: f.int })) },
 });
+
+// The four RPCs above with retained bytes and the total quota. Those above remain for peers of 0.2.0.
+const limitFields = { quotaBytes: f.int, totalQuotaBytes: f.int };
+const takenFields = { usedBytes: f.int, retainedBytes: f.int };
+const spaceFields = { ...takenFields, ...limitFields, isComplete: f.bool };
+export const CONT_SPACE_QUERY = defineServiceRpc({
+  ...cont,
+  name: 'CONT_SPACE_QUERY',
+  index: 97,
+  callers: 'anyone',
+  request: { ...opened, needsQuota: f.bool },
+  reply: spaceFields,
+});
+export const CONT_SPACE_LIST = defineServiceRpc({
+  ...cont,
+  name: 'CONT_SPACE_LIST',
+  index: 98,
+  callers: 'servers',
+  request: {},
+  reply: { containers: f.array(f.struct({ uuid: f.uuid, label: f.nullable(f.str), ...spaceFields })) },
+});
+export const CONT_SPACE_FETCH = defineServiceRpc({
+  ...cont,
+  name: 'CONT_SPACE_FETCH',
+  index: 99,
+  callers: 'servers',
+  request: { container: f.uuid },
+  reply: { ...takenFields, ...limitFields, isReclaiming: f.bool, targetCount: f.u32, cellRecords: f.u32 },
+});
+/** With `wantsReclaim`, the targets hasten the aggregation of the containers. */
+export const CONT_TGT_SPACE = defineRpc({
+  ...cont,
+  name: 'CONT_TGT_SPACE',
+  index: 100,
+  callers: 'servers',
+  request: {
+    pool: f.uuid,
+    targets: f.array(f.u32),
+    effort: f.u32,
+    wantsReclaim: f.bool,
+    containers: f.array(f.struct({ uuid: f.uuid, ...limitFields, ...takenFields })),
+  },
+  reply: { usages: f.array(f.struct({ ...takenFields, isCounted: f.bool, isExact: f.bool, isReclaiming: f.bool })) },
+});

@@ -52,18 +52,22 @@ export interface ContSnapshot {
 export const SNAPSHOT_NAME_BYTES_MAX = 127;
 
 export interface ContUsage {
-  /** Of the current keys and values, without redundancy. An upper bound while the container is being modified. */
+  /** Of the current keys and values, without redundancy. */
   readonly usedBytes: number;
+  /** Of snapshots and old versions, likewise. */
+  readonly retainedBytes: number;
+  /** The limit of both together; 0 for none. */
+  readonly totalQuotaBytes: number;
   /** 0: the container has no quota. */
   readonly quotaBytes: number;
-  /** False while a target that has restarted is still counting: `usedBytes` is then too low. */
+  /** False while a target is counting, as after an upgrade or a rebuild. */
   readonly isComplete: boolean;
 }
 
-/** How much work targets invest in an exact figure; see `UsageCounter`. */
+/** Why targets are asked for their figures. EXACT: a write is about to be refused. Only those of 0.2.0 tell the others apart. */
 export const UsageEffort = { ESTIMATE: 0, BACKGROUND: 1, FRESH: 2, EXACT: 3 } as const;
 
-/** The reply to a target that asks whether it may go on writing. */
+/** The reply to a target of 0.2.0 that asks whether it may go on writing. */
 export const QuotaVerdict = { OPEN: 0, FULL: 1, UNDECIDED: 2 } as const;
 
 /** Among the capabilities that targets get with a handle: the container has a quota. Earlier releases ignore the bit. */

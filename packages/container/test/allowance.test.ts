@@ -2,43 +2,49 @@ import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
 import { Allowance, type QuotaCharge } from '../src/ds/quota/allowance.js';
-import { QuotaVerdict } from '../src/types.js';
+import { ReclaimLag } from '../src/ds/quota/reclaim_lag.js';
 
 const [KIB, MIB] = [1024, 1024 * 1024];
+const OVERWRITE = { addsUse: () => false, canWait: () => true };
 
 /** Targets that store what their allowances admit, and a service that sums that. */
 class Pool {
   fetches = 0;
   isReachable = true;
-  readonly targets: { usage: { writtenBytes: number }; usedBytes: number; allowance: Allowance }[];
+  isReclaiming = false;
+  previous = { usedBytes: 0, retainedBytes: 0 };
+  readonly lag = { isBehind: false };
+  readonly targets: { usage: { writtenBytes: number; usedBytes: number; retainedBytes: number }; allowance: Allowance }[];
 
   constructor(
     public quotaBytes: number,
     targetCount: number,
+    totalQuotaBytes = 0,
   ) {
-    this.targets = Array.from({ length: targetCount }, (_, index) => {
-      const usage = { writtenBytes: 0 };
+    this.targets = Array.from({ length: targetCount }, () => {
+      const usage = { writtenBytes: 0, usedBytes: 0, retainedBytes: 0 };
       const fetchState = async () => {
         this.fetches++;
-        const { usedBytes, quotaBytes: quota } = this;
+        const { usedBytes, retainedBytes, isReclaiming, quotaBytes: quota } = this;
         await new Promise(setImmediate);
-        for (const target of this.targets) target.allowance.notified(quota);
+        for (const target of this.targets) target.allowance.notified(quota, totalQuotaBytes);
+        for (const { allowance: other } of this.targets) other.observed({ ...this.previous, quotaBytes: quota, totalQuotaBytes });
+        this.previous = { usedBytes, retainedBytes };
         if (!this.isReachable) throw new Error('unreachable');
-        return {
-          verdict: quota === 0 || usedBytes < quota ? QuotaVerdict.OPEN : QuotaVerdict.FULL,
-          usedBytes,
-          quotaBytes: quota,
-          targetCount,
-        };
+        return { usedBytes, retainedBytes, quotaBytes: quota, totalQuotaBytes, isReclaiming, targetCount, cellRecords: 0 };
       };
-      const allowance = new Allowance('c', { usage, fetchState, count: async () => this.targets[index]!.usedBytes });
+      const allowance = new Allowance('c', { usage, fetchState, lag: this.lag });
       if (quotaBytes > 0) allowance.notified();
-      return { usage, usedBytes: 0, allowance };
+      return { usage, allowance };
     });
   }
 
   get usedBytes(): number {
-    return this.targets.reduce((sum, { usedBytes }) => sum + usedBytes, 0);
+    return this.targets.reduce((sum, { usage }) => sum + usage.usedBytes, 0);
+  }
+
+  get retainedBytes(): number {
+    return this.targets.reduce((sum, { usage }) => sum + usage.retainedBytes, 0);
   }
 
   /** `ok`, or the DER name. */
@@ -48,8 +54,8 @@ class Pool {
     await target.allowance.prepare(charge);
     const refusal = target.allowance.refusal(charge);
     if (refusal) return refusal.catch(({ der }: { der: string }) => der);
-    target.usage.writtenBytes += bytes;
-    if (grows) target.usedBytes += bytes;
+    if (grows) target.usage.writtenBytes += bytes;
+    target.usage[grows ? 'usedBytes' : 'retainedBytes'] += bytes;
     return 'ok';
   }
 
@@ -92,6 +98,54 @@ describe('allowances', () => {
     expect(outcomes).toEqual(['ok', 'QUOTA_LIMIT', 'ok']);
   });
 
+  it('admit at the quota what adds no use, without asking', async () => {
+    const pool = new Pool(8 * MIB, 1);
+    await pool.fill(0);
+    const { fetches } = pool;
+    for (let n = 0; n < 100; n++) expect(await pool.write(0, MIB, OVERWRITE, false)).toBe('ok');
+    expect([pool.fetches, await pool.write(0, 1)]).toEqual([fetches, 'QUOTA_LIMIT']);
+  });
+
+  it('stop overwrites at the total quota, and make them wait while old versions are being reclaimed', async () => {
+    const pool = new Pool(8 * MIB, 1, 24 * MIB);
+    await pool.fill(0);
+    for (let n = 0; n < 1000; n++) await pool.write(0, 64 * KIB, OVERWRITE, false);
+    expect(Math.floor((pool.usedBytes + pool.retainedBytes) / MIB)).toBe(24);
+    const overwrite = (canWait = true) => pool.write(0, KIB, { ...OVERWRITE, canWait: () => canWait }, false);
+    expect([await overwrite(), await pool.write(0, 100, { isEssential: true }, false)]).toEqual(['QUOTA_LIMIT', 'ok']);
+    pool.isReclaiming = true;
+    expect([await overwrite(), await overwrite(false)]).toEqual(['UPDATE_AGAIN', 'QUOTA_LIMIT']);
+    pool.targets[0]!.usage.retainedBytes = 0;
+    expect(await overwrite()).toBe('ok');
+  });
+
+  it.each([6, 12])('let a stream of large writes pass without a wait, with 400 MiB on %d targets', async (targetCount) => {
+    const pool = new Pool(400 * MIB, targetCount);
+    for (let n = 0; n < 8; n++) await pool.write(0, MIB);
+    expect(pool.fetches).toBe(2);
+  });
+
+  it('grant a client as much on 128 targets as on 6', async () => {
+    for (const pool of [new Pool(64 * MIB, 6), new Pool(64 * MIB, 128)]) {
+      await pool.write(0, 1);
+      expect(pool.targets[0]!.allowance.grant('holder', 32 * MIB, 0)).toBe(2 * MIB);
+    }
+  });
+
+  it('make a container without limits wait while it outruns reclamation, but for what cannot wait', async () => {
+    const pool = new Pool(0, 1);
+    const { allowance } = pool.targets[0]!;
+    pool.lag.isBehind = true;
+    const kinds = [{}, { isGranted: true }, { isEssential: true }, { canWait: () => false }];
+    expect(await Promise.all(kinds.map((kind) => pool.write(0, KIB, { ...OVERWRITE, ...kind })))).toEqual([
+      'UPDATE_AGAIN',
+      'ok',
+      'ok',
+      'ok',
+    ]);
+    expect([allowance.isLimited, allowance.grant('holder', MIB, 0), pool.fetches]).toEqual([true, 0, 0]);
+  });
+
   it('make writers retry while the service does not reply', async () => {
     const pool = new Pool(8 * MIB, 1);
     pool.isReachable = false;
@@ -121,4 +175,19 @@ describe('allowances', () => {
     expect(granted).toBeGreaterThan(MIB);
     expect(Math.ceil(granted / (64 * KIB)) * 64 * KIB).toBe(pool.usedBytes - usedBytes);
   });
+});
+
+it.each([
+  [400, 300, true, true],
+  [100, 300, true, false],
+  [600, 400, true, false],
+  [400, 300, false, false],
+])('with a backlog of %d MiB, %d of 1000 free, reclaimable: %s, a container waits: %s', (backlog, free, isReclaimable, waits) => {
+  const lag = new ReclaimLag({
+    usage: { supersededBytes: (above) => (above === 7n ? backlog : 1000) * MIB },
+    tiers: () => [{ totalBytes: 1000 * MIB, freeBytes: free * MIB, systemBytes: 0 }],
+    reclaimedTo: () => 7n,
+    reclaim: () => isReclaimable,
+  });
+  expect(lag.isBehind).toBe(waits);
 });

@@ -89,7 +89,7 @@ export class FakeTargets implements ContServiceHost {
   }
 
   usage: ContServiceHost['usage'] = async (_targets, { containers }) =>
-    containers.map(() => ({ isCounted: true, lowBytes: 0, highBytes: 0 }));
+    containers.map(() => ({ isCounted: true, isExact: true, isReclaiming: false, usedBytes: 0, retainedBytes: 0 }));
 
   private fail(): void {
     const { failure } = this;

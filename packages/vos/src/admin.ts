@@ -125,7 +125,8 @@ function headAt({ no, store: { heads } }: Container, { oid, flavours, dkey, akey
   return akeyHead;
 }
 
-async function changed({ store }: Container, head: Head): Promise<void> {
+async function changed({ store, ledger }: Container, head: Head): Promise<void> {
+  ledger.distrust();
   store.heads.modified(head);
   await store.umem.durable();
 }

@@ -3,6 +3,7 @@ import { DaosError, type Epoch, type EpochRange, type UnitOid, type Uuid } from 
 import { Aggregation } from './aggregate/aggregation.js';
 import { Discard } from './aggregate/discard.js';
 import type { Container } from './container_state.js';
+import type { EcStripe } from './contract/values.js';
 import type { OpenContainer } from './open_container.js';
 import type { DtxId } from './dtx/dtx_id.js';
 import type { DtxTable } from './dtx/dtx_table.js';
@@ -39,6 +40,7 @@ import type {
   VosRestate,
   VosUpdate,
 } from './types.js';
+import { addsUse } from './usage/adds_use.js';
 import { countUsage } from './usage/count_usage.js';
 import type { VosUsage } from './usage/usage.js';
 
@@ -263,7 +265,7 @@ export class ContainerHandle implements VosContainer {
   async discard(epr: EpochRange, oid?: UnitOid, options: SliceOptions = {}): Promise<void> {
     const state = this.openToWrite();
     const discard = new Discard(state, epr, options);
-    await state.runSliced(() => (oid ? discard.runFor(oid) : discard.run())).finally(() => state.usage.invalidate());
+    await state.runSliced(() => (oid ? discard.runFor(oid) : discard.run()));
   }
 
   get usage(): VosUsage {
@@ -272,7 +274,17 @@ export class ContainerHandle implements VosContainer {
 
   async countUsage(options: SliceOptions = {}): Promise<number> {
     const state = this.open();
-    return state.runSliced(() => countUsage(state, options));
+    await state.runSliced(() => countUsage(state, 'all', options));
+    return state.usage.usedBytes;
+  }
+
+  async settleUsage(options: SliceOptions = {}): Promise<void> {
+    const state = this.openToWrite();
+    await state.runSliced(() => countUsage(state, 'unsettled', options));
+  }
+
+  addsUse(update: Pick<VosUpdate, 'oid' | 'flavours' | 'dkey' | 'iods'>, stripe?: EcStripe): boolean {
+    return addsUse(this.open(), update, stripe);
   }
 
   async objectDelete(oid: UnitOid): Promise<boolean> {

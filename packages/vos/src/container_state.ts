@@ -10,17 +10,21 @@ import { CommittedRows } from './dtx/committed_rows.js';
 import type { DtxId } from './dtx/dtx_id.js';
 import { DtxTable } from './dtx/dtx_table.js';
 import type { DtxHandle } from './dtx/handle.js';
+import { DtxView, Intent } from './dtx/view.js';
 import { FreshWrites } from './fresh_writes.js';
 import type { Garbage } from './garbage.js';
 import type { ContainerRow, ContainerRows } from './layout/container_rows.js';
-import { ObjectHead, type Head } from './layout/head.js';
+import { ObjectHead, lastOf, type Head, type KeyPath } from './layout/head.js';
 import type { Heads } from './layout/heads.js';
 import { Fills } from './migrate/fills.js';
 import { ObjectHolds } from './object_holds.js';
 import { NewerSearch } from './ops/newer_search.js';
 import type { Store } from './store.js';
 import type { TimestampSet } from './ts/timestamp_set.js';
-import { Usage } from './usage/usage.js';
+import { Ledger } from './usage/ledger.js';
+import { Meter } from './usage/meter.js';
+import { Present } from './usage/present.js';
+import type { Usage } from './usage/usage.js';
 
 /** Who modifies an object, and when. */
 interface Writer {
@@ -47,6 +51,8 @@ export class Container {
   readonly exclusion: Exclusion;
   readonly newer: NewerSearch;
   readonly fresh: FreshWrites;
+  readonly ledger: Ledger;
+  readonly meter: Meter;
   openCount = 0;
   /** Highest epoch of a write, as far as it matters to aggregation. */
   lastWrite: Epoch;
@@ -68,9 +74,9 @@ export class Container {
     private readonly rows: ContainerRows,
     private row: ContainerRow,
     private readonly garbage: Garbage,
+    readonly usage: Usage,
     lastWrite: Epoch = 0n,
     readonly superseded = new Superseded(),
-    readonly usage = new Usage(false),
   ) {
     this.lastWrite = lastWrite;
     this.no = row.no;
@@ -85,7 +91,9 @@ export class Container {
     });
     this.modBound = store.now();
     this.aggregatedTo = this.modBound;
-    this.dtx = new DtxTable(store, this.active, this.committed, () => this.modBound, usage, this.changes);
+    this.ledger = new Ledger(store, row.no, usage);
+    this.meter = new Meter(this.ledger, new Present(store, new DtxView({ byOwner: (owner) => this.dtx.byOwner(owner) }, Intent.CHECK)));
+    this.dtx = new DtxTable(store, this.active, this.committed, () => this.modBound, this.meter, this.changes);
     this.newer = new NewerSearch(this);
     this.fresh = new FreshWrites(store.umem);
     this.dtx.reindex();
@@ -111,7 +119,6 @@ export class Container {
 
   /** Older versions have come in than those that aggregation was through with: it has to look at them, too. */
   cameIn(oldest: Epoch): void {
-    this.usage.invalidate();
     for (const arrivals of this.arrivals) if (oldest < arrivals.oldest) arrivals.oldest = oldest;
     if (oldest > this.row.hae) return;
     this.aggregates(this.row.hae);
@@ -192,10 +199,19 @@ export class Container {
   }
 
   /** Takes an object, dkey or akey out at once, with everything below it. */
-  detach(head: Head): void {
+  detach(path: KeyPath): void {
     this.store.space.checkWritable();
+    this.meter.detaching(path);
+    this.garbage.detach(lastOf(path));
+    if (!path.dkey) this.objectGone();
+  }
+
+  /** As `detach`, for repair tools that do not know the heads above. */
+  detachHead(head: Head): void {
+    if (head instanceof ObjectHead) return this.detach({ object: head });
+    this.store.space.checkWritable();
+    this.ledger.distrust();
     this.garbage.detach(head);
-    if (head instanceof ObjectHead) this.objectGone();
   }
 
   objectGone(): void {
@@ -235,6 +251,7 @@ export class Container {
     this.dtx.batchEnds();
     this.active.writeBack();
     this.committed.writeBack();
+    this.ledger.writeBack();
     if (!this.isDirty) return;
     this.isDirty = false;
     this.rows.put(this.uuid, this.row);

@@ -56,8 +56,8 @@ const Kind = { AKEY: 1, DKEY: 2, OBJECT: 3 } as const;
 type Kind = (typeof Kind)[keyof typeof Kind];
 const DEAD_NO_AT = 2;
 const DYING_NO_AT = 1;
-/** What is known of a container's transactions. */
-const TRANSACTION_SPACES = [Space.DTX_ACTIVE, Space.DTX_COMMITTED];
+/** What is known of a container's transactions, use and changes. */
+const CONTAINER_SPACES = [Space.DTX_ACTIVE, Space.DTX_COMMITTED, Space.USAGE, Space.CHANGE];
 
 /** Removes what belongs to a row. False when the slice is used up before; the row stays then. */
 type RemoveOne = (row: UmemEntry) => boolean;
@@ -249,9 +249,7 @@ export class Garbage {
       this.counts.objs++;
       return true;
     });
-    // and what is known of its transactions
-    if (!isEmpty || !TRANSACTION_SPACES.every((space) => this.removeBelow(space, containerNo, () => true))) return false;
-    if (!this.removeBelow(Space.CHANGE, containerNo, () => true)) return false;
+    if (!isEmpty || !CONTAINER_SPACES.every((space) => this.removeBelow(space, containerNo, () => true))) return false;
     this.counts.conts++;
     return true;
   }

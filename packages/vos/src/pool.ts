@@ -15,7 +15,7 @@ import { VosFlag } from './ops/flags.js';
 import { storeClose, type Store } from './store.js';
 import { VosPoolFlag } from './shard/pool_flags.js';
 import { grownCapacity, overdrawnCapacity, type ShardCapacity } from './shard/sizes.js';
-import type { Superblock } from './shard/superblock.js';
+import { LayoutVersion, type Superblock } from './shard/superblock.js';
 import type { VosTier } from './tier.js';
 import type { VosContainer, VosPool, VosPoolCreateParams, VosPoolCtl, VosPoolInfo } from './types.js';
 import type { CheckpointPolicy } from './umem/checkpoint/checkpoint_policy.js';
@@ -58,9 +58,10 @@ export class PoolHandle implements VosPool {
     });
     const lastWrite = store.now();
     for (const of of this.rows.list()) {
-      this.changes.put({ uuid: of, hae: this.rows.get(of)?.hae ?? 0n, lastWrite });
+      const row = this.rows.get(of);
+      this.changes.put({ uuid: of, hae: row?.hae ?? 0n, lastWrite });
       this.superseded.set(of, new Superseded(lastWrite));
-      this.usages.set(of, new Usage(false));
+      if (row) this.usages.set(of, this.usageOf(row.no).load());
     }
     if (!isReadOnly) garbage.start();
   }
@@ -74,7 +75,7 @@ export class PoolHandle implements VosPool {
     new ChangeLog(this.store, no).markComplete();
     this.rows.put(uuid, { no, hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
     this.superseded.set(uuid.toLowerCase(), new Superseded());
-    this.usages.set(uuid.toLowerCase(), new Usage(true));
+    this.usages.set(uuid.toLowerCase(), this.usageOf(no).create());
     await this.store.umem.durable();
   }
 
@@ -87,8 +88,8 @@ export class PoolHandle implements VosPool {
       if (!row) throw new DaosError('NONEXIST', `container ${uuid} is not in pool ${this.uuid}`);
       const superseded = this.superseded.get(known) ?? new Superseded();
       this.superseded.set(known, superseded);
-      const usage = this.usages.get(known);
-      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, this.changes.take(known), superseded, usage);
+      const usage = this.usages.get(known) ?? this.usageOf(row.no).load();
+      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, usage, this.changes.take(known), superseded);
       this.containers.set(known, container);
     }
     const state = container;
@@ -285,6 +286,10 @@ export class PoolHandle implements VosPool {
     } finally {
       await storeClose(this.store).finally(() => this.files.closed());
     }
+  }
+
+  private usageOf(containerNo: number): Usage {
+    return new Usage(this.store.umem, containerNo, this.files.superblock().layoutVersion >= LayoutVersion.CHANGE_LOG);
   }
 
   /** Where freed space helps an update that has found `tier` full. */

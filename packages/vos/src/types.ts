@@ -310,6 +310,8 @@ export interface VosContainerInfo {
  * all earlier ones of its handle back, and what it wrote counts for others when the transaction is committed.
  */
 export interface VosObjects {
+  /** False when the update would only replace current values, with none that is larger. `stripe`: of an erasure-coded array. */
+  addsUse?(update: Pick<VosUpdate, 'oid' | 'flavours' | 'dkey' | 'iods'>, stripe?: EcStripe): boolean;
   readonly uuid: Uuid;
   update(request: VosUpdate, handle?: DtxHandle): Promise<void>;
   /** For an update whose buffers are still being filled. Undefined when an early start gains nothing, or the update may be rejected. */
@@ -363,8 +365,10 @@ export interface VosContainer extends VosObjects {
   query(): VosContainerInfo;
   /** Stays current while the shard is open, also after this handle is closed. */
   readonly usage: VosUsage;
-  /** Scans the container's index to make `usage` exact. Returns the bytes that it has found. DER_OP_CANCELED. */
+  /** Verifies `usage` against the container's whole index, and corrects it. Returns the used bytes. DER_OP_CANCELED. */
   countUsage(options?: SliceOptions): Promise<number>;
+  /** Counts only the objects that keep `usage` from being exact. DER_OP_CANCELED. */
+  settleUsage(options?: SliceOptions): Promise<void>;
   /** Reads at this epoch and above are not affected by aggregation. At least the time at which the container was opened. */
   unchangedFrom(): Epoch;
   /** Raises `unchangedFrom`: the container holds copies from shards that may have been aggregated up to this epoch. */

@@ -1,9 +1,12 @@
-import { ObjectType, generateOid, objectClassParse } from '@daos/common';
-import { seededRandom } from '@daos/gurt';
+import { ObjectType, generateOid, objectClassParse, type Iod } from '@daos/common';
+import { seededRandom, systemClock } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
-import { USAGE_PER_KEY_BYTES, usageShareOf } from '../src/usage/usage.js';
-import { TestObject, TestPool, bytes, unitOid } from './fixture.js';
+import { USAGE_PER_KEY_BYTES, usageShareOf } from '../src/usage/charges.js';
+import { HASHED, MIB, TestObject, TestPool, array, bytes, single, unitOid } from './fixture.js';
+import { stateOf } from '../src/container.js';
+import { ScrubMode, Scrubber, vosScrubSource, type VosContainer } from '../src/index.js';
+import { LmdbUmem } from '../src/umem/lmdb_umem.js';
 
 let test: TestPool;
 
@@ -12,8 +15,40 @@ beforeEach(async () => {
 });
 afterEach(() => test.destroy());
 
+const KEY_BYTES = 2 * USAGE_PER_KEY_BYTES + 11;
+const keyOf = (n: number) => bytes(`${10_000 + n}`);
+const put = (container: VosContainer, n: number, epoch = 1n) =>
+  new TestObject(container).updateSingle(epoch, keyOf(n), bytes('a'), 'value');
+
+async function filled(keys: number): Promise<VosContainer> {
+  const container = await test.newContainer();
+  await Promise.all(Array.from({ length: keys }, (_, n) => put(container, n)));
+  return container;
+}
+
+/** Lookups, and rows of scans, in all shards. */
+async function rowsVisited(work: () => Promise<unknown>): Promise<number> {
+  const { prototype } = LmdbUmem;
+  const { get, peek, has, findLast, range } = prototype;
+  let rows = 0;
+  for (const [name, read] of Object.entries({ get, peek, has, findLast })) {
+    Reflect.set(prototype, name, function (this: LmdbUmem, ...keys: unknown[]): unknown {
+      rows++;
+      return Reflect.apply(read, this, keys);
+    });
+  }
+  prototype.range = function* (of) {
+    for (const row of range.call(this, of)) {
+      rows++;
+      yield row;
+    }
+  };
+  await work().finally(() => Object.assign(prototype, { get, peek, has, findLast, range }));
+  return rows;
+}
+
 describe('the use of a container', () => {
-  it.each(seedsOf('usage', 5))('is within its bounds after every modification, and exact after a count (seed %d)', async (seed) => {
+  it.each(seedsOf('usage', 5))('is exact after every modification (seed %d)', async (seed) => {
     const random = seededRandom(seed);
     const container = await test.newContainer();
     /** By object, dkey and akey: the size of a single value, or the indexes of an array that hold data. */
@@ -41,8 +76,7 @@ describe('the use of a container', () => {
         model.set(`${o}${d}a`, cells);
       }
       if (kind >= 2) dkeys.add(`${o}${d}`);
-      expect(container.usage.lowBytes).toBeLessThanOrEqual(expected());
-      expect(container.usage.highBytes).toBeGreaterThanOrEqual(expected());
+      expect([container.usage.usedBytes, container.usage.isExact]).toEqual([expected(), true]);
       if (epoch % 100n === 50n) await container.aggregate({ lo: 0n, hi: epoch });
       if (epoch % 20n > 0n) continue;
       expect(await container.countUsage()).toBe(expected());
@@ -51,21 +85,119 @@ describe('the use of a container', () => {
     container.close();
   });
 
-  it('is unknown after a restart, until a count that writes may run beside', async () => {
-    const first = await test.newContainer();
-    const write = (object: TestObject, n: number) => object.updateSingle(BigInt(n + 1), bytes(`${1000 + n}`), bytes('a'), 'value');
-    await Promise.all(Array.from({ length: 500 }, (_, n) => write(new TestObject(first), n)));
-    const keyBytes = 2 * USAGE_PER_KEY_BYTES + 10;
-    expect(first.usage).toMatchObject({ isCounted: true, lowBytes: 500 * keyBytes, highBytes: 500 * keyBytes });
-    first.close();
+  it('is exact after a crash, and the start and the first write visit as many rows with 5,000 keys as with 500', async () => {
+    const visited = [];
+    for (const keys of [500, 5000]) {
+      await test.destroy();
+      test = await TestPool.create();
+      const { uuid } = await filled(keys);
+      visited.push(
+        await rowsVisited(async () => {
+          const container = (await test.crash()).containerOpen(uuid);
+          await put(container, keys, 2n);
+          await container.settleUsage();
+          expect([container.usage.usedBytes, container.usage.isExact]).toEqual([(keys + 1) * KEY_BYTES, true]);
+        }),
+      );
+    }
+    expect(visited[0]).toBeGreaterThan(0);
+    expect(visited[1]).toBe(visited[0]);
+  });
 
-    const container = (await test.reopen()).containerOpen(first.uuid);
-    expect(container.usage.isCounted).toBe(false);
-    await Promise.all([container.countUsage(), ...Array.from({ length: 100 }, (_, n) => write(new TestObject(container), 500 + n))]);
-    expect(container.usage.lowBytes).toBeLessThanOrEqual(600 * keyBytes);
-    expect(container.usage.highBytes).toBeGreaterThanOrEqual(600 * keyBytes);
-    expect([container.usage.isCounted, await container.countUsage()]).toEqual([true, 600 * keyBytes]);
-    container.close();
+  it('falls at once when an object is punched, without a visit to its keys', async () => {
+    const container = await filled(3000);
+    expect(await rowsVisited(() => new TestObject(container).punch(2n))).toBeLessThan(5);
+    expect(container.usage).toMatchObject({ usedBytes: 0, retainedBytes: 3000 * KEY_BYTES, isExact: true });
+    await container.aggregate({ lo: 0n, hi: 3n });
+    expect(container.usage).toMatchObject({ usedBytes: 0, retainedBytes: 0, isExact: true });
+  });
+
+  it('reports old versions as retained until aggregation removes them', async () => {
+    const container = await test.newContainer();
+    for (const epoch of [1n, 2n, 3n, 4n]) await new TestObject(container).updateArray(epoch, bytes('d'), bytes('a'), 0, 'v'.repeat(MIB));
+    const { usage } = container;
+    const version = MIB + 64;
+    expect([usage.retainedBytes, usage.supersededBytes(0n), usage.supersededBytes(3n)]).toEqual([3 * version, 3 * version, version]);
+    // as with a snapshot at epoch 1
+    await container.aggregate({ lo: 2n, hi: 5n });
+    expect(usage.retainedBytes).toBe(version);
+  });
+
+  it('has the punch of a huge dkey counted in the background, also after a crash', async () => {
+    const first = await filled(10);
+    const object = new TestObject(first);
+    await Promise.all(Array.from({ length: 3000 }, (_, n) => object.updateSingle(1n, bytes('huge'), keyOf(n), 'v')));
+    await object.punch(2n, bytes('huge'));
+    const container = (await test.crash()).containerOpen(first.uuid);
+    expect(container.usage.isExact).toBe(false);
+    await container.settleUsage();
+    expect(container.usage).toMatchObject({ usedBytes: 10 * KEY_BYTES, isExact: true });
+  });
+
+  it('is counted exactly while keys come and go on both sides of the count', async () => {
+    const container = await filled(1000);
+    const random = seededRandom(1);
+    const keys = new Set(Array.from({ length: 1000 }, (_, n) => n));
+    const { ledger, heads, no } = stateOf(container);
+    ledger.adjust(heads.findObject(no, unitOid(1))!, 12_345, 678);
+    ledger.distrust();
+    let epoch = 1n;
+    const modify = async (): Promise<undefined> => {
+      for (const n of [random.below(2000), random.below(2000), random.below(2000)]) {
+        if (keys.delete(n)) await new TestObject(container).punch(++epoch, keyOf(n));
+        else await put(container, n, ++epoch).then(() => keys.add(n));
+      }
+    };
+    await Promise.all([container.settleUsage({ yield: modify }), container.countUsage()]);
+    expect(epoch).toBeGreaterThan(30n);
+    expect(container.usage).toMatchObject({ usedBytes: keys.size * KEY_BYTES, isExact: true });
+  });
+
+  it('is corrected by the scrubber, also without checksums', async () => {
+    const container = await filled(10);
+    const { ledger, heads, no } = stateOf(container);
+    ledger.adjust(heads.findObject(no, unitOid(1))!, 1000, 0);
+    const [yes, never] = [() => true, () => false];
+    const source = vosScrubSource(test.pool, {
+      settings: () => ({ mode: ScrubMode.LAZY, freqSeconds: 1, threshold: 0 }),
+      isStopping: never,
+      isContainerStopping: never,
+      isIdle: yes,
+      isLoaded: yes,
+      checksumType: () => 0,
+      corruptionDetected: never,
+      drain: async () => undefined,
+    });
+    // the assertion is off in production
+    await expect(new Scrubber({ source, clock: systemClock, sleep: async () => undefined }).run()).rejects.toThrow('equals a full count');
+    expect(await container.countUsage()).toBe(10 * KEY_BYTES);
+  });
+
+  it('grows only by updates that do more than replace current values', async () => {
+    const container = await test.newContainer();
+    const [object, dkey, s, a] = [new TestObject(container), bytes('d'), bytes('s'), bytes('a')];
+    const parity = 1n << 63n;
+    await object.updateSingle(1n, dkey, s, 'value');
+    const where = { oid: object.oid, flavours: HASHED, dkey };
+    await container.update({
+      ...where,
+      epoch: 1n,
+      flags: 0,
+      iods: [array(a, 1, [0, 8], [10, 2], [parity + 8n, 4])],
+      values: [Buffer.alloc(14)],
+    });
+    const adds = (iods: Iod[], isCoded = false) =>
+      iods.map((iod) => container.addsUse?.({ ...where, iods: [iod] }, isCoded ? { cellSize: 4n, stripeSize: 8n } : undefined));
+    expect(adds([single(s, 5), single(s, 1), array(a, 1, [2, 6], [10, 1]), array(a, 0, [0, 99])])).toEqual([false, false, false, false]);
+    expect(adds([single(s, 6), single(bytes('new'), 1), array(a, 1, [7, 4]), array(a, 1, [17, 2])])).toEqual([true, true, true, true]);
+    expect(adds([array(a, 1, [17, 2]), array(a, 1, [parity, 4]), array(a, 1, [23, 2]), array(a, 1, [parity + 4n, 4])], true)).toEqual([
+      false,
+      false,
+      true,
+      true,
+    ]);
+    await object.punch(2n);
+    expect(adds([single(s, 5)])).toEqual([true]);
   });
 
   it.each([

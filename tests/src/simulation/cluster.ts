@@ -4,6 +4,7 @@ import { InvariantError, SimHost, SimInternet, type SimProcess, type SimProgram,
 import { ControlPlane } from './control_plane.js';
 import { DRPC_MODULE, nativeModule } from './program.js';
 import { serverNames, type Settings } from './settings.js';
+import { STORED_USE, storedUseModule } from './stored_use.js';
 
 export const FABRIC_PORT = 31_416;
 const RESTART_MS = 1000;
@@ -49,7 +50,10 @@ export class Cluster {
         this.log(`${host.name} ${text.replace(LOG_ORIGIN, '').trimEnd()}`);
         if (BUG.test(text)) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
       },
-      module: (name, thread) => (name === DRPC_MODULE ? this.control.drpcModule(thread) : nativeModule(name, thread)),
+      module: (name, thread) => {
+        if (name === STORED_USE) return storedUseModule(thread);
+        return name === DRPC_MODULE ? this.control.drpcModule(thread) : nativeModule(name, thread);
+      },
       onExit: () => simulation.after(RESTART_MS, () => host.release()),
     });
   }
@@ -61,6 +65,15 @@ export class Cluster {
   /** Undefined unless it has joined. */
   engineOf(host: Host): { readonly engine: RunningEngine; readonly thread: SimThread } | undefined {
     return this.control.readyRanks().includes(host.id) ? this.engines.get(host) : undefined;
+  }
+
+  /** Compares the stored use of every container on every target with a full count. */
+  async checkStoredUse(): Promise<void> {
+    const running = this.servers.flatMap((host) => this.engineOf(host) ?? []);
+    const counts = await Promise.all(
+      running.map(({ engine, thread }) => thread.run(() => engine.xs.onTargets<undefined, number>(STORED_USE, undefined))),
+    );
+    if (!counts.flat().some((count) => count > 0)) throw new InvariantError('no container was counted');
   }
 
   /** As SIGTERM does; `ended` is called when the engine is down, and has to release the host. An engine that is starting is killed. */
@@ -91,7 +104,13 @@ export class Cluster {
     const thread = node.main;
     const storage = { storageDir: '/daos/scm', dataDir: '/daos/data', socketDir: '/run' };
     node.files.mkdir(storage.dataDir, { recursive: true });
-    const options = { modules: MODULES, targetCount: this.settings.targets, host: host.name, port: FABRIC_PORT, ...storage };
+    const options = {
+      modules: [...MODULES, { url: STORED_USE, exportName: 'module' }],
+      targetCount: this.settings.targets,
+      host: host.name,
+      port: FABRIC_PORT,
+      ...storage,
+    };
     try {
       const engine = await thread.run(() => thread.require<{ startEngine: typeof startEngine }>('@daos/engine').startEngine(options));
       this.engines.set(host, { engine, thread });

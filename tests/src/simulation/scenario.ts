@@ -87,6 +87,7 @@ async function run(cluster: Cluster): Promise<Clients> {
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
   await simulation.complete('the recovery', Infinity, admin.untilHealthy());
   await simulation.complete('the final check', CALLS_MS_MAX, clients.check(admin.mayHaveLostPlainData));
+  await simulation.complete('the count of the use', CALLS_MS_MAX, cluster.checkStoredUse());
   if (settings.isMixed) await new LostRank(cluster, admin, clients.first()).run();
   await simulation.complete('the destruction of the containers', CALLS_MS_MAX, clients.destroyContainers());
   await simulation.complete('the reclamation of space', Infinity, admin.untilEmpty());

@@ -1,5 +1,5 @@
 import { execFileSync, type ChildProcess } from 'node:child_process';
-import { mkdir, open, readFile, readdir, rename, rm, rmdir, statfs, truncate, writeFile } from 'node:fs/promises';
+import { chmod, mkdir, open, readFile, readdir, rename, rm, rmdir, statfs, truncate, utimes, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
@@ -66,22 +66,30 @@ describe('a container quota', () => {
     await temp.remove();
   });
 
-  it.each(['S1', 'SX', 'RP_3G1', 'EC_2P1G1'])('admits its size in class %s, then only reads and deletions', async (objectClass) => {
-    await using container = await create(objectClass, { quota: '16MiB', rd_fac: '0', rd_lvl: 'rank' });
-    const array = await container.arrayCreate({ class: objectClass, cellSize: 1, chunkSize: MIB });
-    const write = (n: number) => array.write(blockAt(n), BLOCK);
-    const [blocks, error] = await fill(write);
-    expect(error).toMatchObject({ der: 'QUOTA_LIMIT', message: expect.stringMatching(/quota is 16777216: delete data/) });
-    expect(blocks * BLOCK.length).toBeGreaterThanOrEqual(16 * MIB);
-    expect(blocks * BLOCK.length).toBeLessThanOrEqual(16 * MIB + overshootOf(16 * MIB));
-    expect((await container.usage()).usedBytes / (blocks * BLOCK.length)).toBeCloseTo(1, 1);
-    const read = Buffer.alloc(BLOCK.length);
-    await array.read(blockAt(0), read);
-    expect(BLOCK.equals(read)).toBe(true);
-    await array.setSize(BigInt(MIB));
-    await write(blocks);
-    expect((await container.usage()).usedBytes).toBeLessThan(2 * MIB);
-  });
+  it.each(['S1', 'SX', 'RP_3G1', 'EC_2P1G1'])(
+    'admits its size in class %s, then only reads, overwrites and deletions',
+    async (objectClass) => {
+      await using container = await create(objectClass, { quota: '16MiB', rd_fac: '0', rd_lvl: 'rank' });
+      const array = await container.arrayCreate({ class: objectClass, cellSize: 1, chunkSize: MIB });
+      const write = (n: number) => array.write(blockAt(n), BLOCK);
+      const [blocks, error] = await fill(write);
+      expect(error).toMatchObject({ der: 'QUOTA_LIMIT', message: expect.stringMatching(/quota is 16777216: delete data/) });
+      expect(blocks * BLOCK.length).toBeGreaterThanOrEqual(16 * MIB);
+      expect(blocks * BLOCK.length).toBeLessThanOrEqual(16 * MIB + overshootOf(16 * MIB));
+      expect((await container.usage()).usedBytes / (blocks * BLOCK.length)).toBeCloseTo(1, 1);
+      const read = Buffer.alloc(BLOCK.length);
+      await array.read(blockAt(0), read);
+      expect(BLOCK.equals(read)).toBe(true);
+      // every target has spent its slice from here on
+      await container.setProps({ quota: '8MiB' });
+      await write(1);
+      await array.write({ idx: 5000n, nr: 4096n }, BLOCK.subarray(0, 4096));
+      await expect(write(blocks)).rejects.toThrow('DER_QUOTA_LIMIT');
+      await array.setSize(BigInt(MIB));
+      await write(blocks);
+      expect((await container.usage()).usedBytes).toBeLessThan(2 * MIB);
+    },
+  );
 
   it('counts neither overwritten versions nor snapshots', async () => {
     await using container = await create('versions', { quota: '4MiB' });
@@ -91,6 +99,24 @@ describe('a container quota', () => {
       if (n % 12 === 0) await container.createSnapshot();
     }
     expect((await container.usage()).usedBytes / MIB).toBeCloseTo(3, 1);
+  });
+
+  it('limits snapshots and old versions with total_quota, until a snapshot is destroyed', async () => {
+    await using container = await create('total', { quota: '6MiB', total_quota: '8MiB' });
+    const kv = await container.kv('values');
+    const snapshots: bigint[] = [];
+    const [blocks, error] = await fill(async (n) => {
+      await kv.put(`key ${n % 12}`, BLOCK);
+      if (n % 12 === 11) snapshots.push(await container.createSnapshot());
+    });
+    expect(error).toMatchObject({ der: 'QUOTA_LIMIT', message: expect.stringMatching(/total quota is 8388608: destroy snapshots/) });
+    expect(blocks * BLOCK.length).toBeGreaterThanOrEqual(8 * MIB);
+    expect(blocks * BLOCK.length).toBeLessThanOrEqual(8 * MIB + overshootOf(8 * MIB));
+    expect((await container.usage()).retainedBytes / BLOCK.length).toBeCloseTo(blocks - 12, 1);
+    expect(await cli('container query tank total')).toMatch(/Snapshots and Old Versions *: [\d.]+ MiB *\n +Total Quota +: 8\.0 MiB/);
+    expect(await container.space()).toMatchObject({ totalBytes: 6 * MIB, freeBytes: 0 });
+    for (const epoch of snapshots) await container.destroySnapshot(epoch);
+    await kv.put(`key ${blocks % 12}`, BLOCK);
   });
 
   it('applies to data and handles from before it was set, and after a restart', async () => {
@@ -115,6 +141,7 @@ describe('a container quota', () => {
     const gauge = (name: string) =>
       Number(new RegExp(`${container.uuid}/container_${name}_bytes,(\\d+)`).exec(metrics.map(({ stdout }) => stdout).join())?.[1]);
     expect({ usedBytes: gauge('used'), quotaBytes: gauge('quota') }).toEqual(usage);
+    expect([gauge('retained'), gauge('total_quota')]).toEqual([Number(listed?.retainedBytes ?? -1), 0]);
 
     await cli('container set-prop tank existing quota:0');
     await kv.put('more', 'x');
@@ -186,6 +213,9 @@ describe('a container quota', () => {
     expect((await readFile(join(second, 'large'))).length).toBe(blocks * BLOCK.length);
     await expect(mkdir(join(second, 'new'))).rejects.toMatchObject({ errno: -122 });
     expect(execFileSync('flock', ['--shared', join(second, 'kept'), 'cat', join(second, 'kept')], { encoding: 'utf8' })).toBe('kept');
+    await chmod(join(second, 'kept'), 0o600);
+    await utimes(join(second, 'kept'), 1, 1);
+    await writeFile(join(second, 'large'), BLOCK, { flag: 'r+', flush: true });
     await using held = await open(join(second, 'open'));
     await rm(join(second, 'open'));
     expect(await held.readFile('utf8')).toBe('open');

@@ -66,7 +66,7 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
 
   async function createContainer(): Promise<Container> {
     const pool = await daos.poolConnect('tank', { mode: 'rw' });
-    await pool.contCreate({ label: 'datasets', props: { rd_fac: '2', rd_lvl: '1', quota: '1GB' } });
+    await pool.contCreate({ label: 'datasets', props: { rd_fac: '2', rd_lvl: '1', quota: '1GB', total_quota: '2GB' } });
     return pool.contOpen('datasets', { mode: 'rw' });
   }
 
@@ -104,7 +104,7 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
     expect(await region('Ranks').getByText('Joined', { exact: true }).count()).toBe(RANKS.length);
     expect(await containerRow('Containers').getByRole('cell').allInnerTexts()).toEqual(['datasets', '2', '2']);
     await containerRow('Space per container').waitFor();
-    expect(await containerRow('Space per container').innerText()).toMatch(/^datasets\s+0 B\s+1(\.0+)? GB/);
+    expect(await containerRow('Space per container').innerText()).toMatch(/^datasets\s+0 B\s+1(\.0+)? GB.*\s0 B\s+2(\.0+)? GB/s);
     await page.getByRole('meter', { name: /^Rank 3, target 0, data: .* of \d.* used$/ }).waitFor();
   });
 

@@ -9,7 +9,7 @@ import type { CapacityRange } from '@daos/proto/csi/csi';
 
 import { ownName, volumeUuid, type SnapshotId, type VolumeId } from '../ids.js';
 import { CsiError, unlessMissing } from '../status.js';
-import { isInRange, quotaFor } from './parameters.js';
+import { isInRange, limitsFor, quotaFor } from './parameters.js';
 import type { System } from './system.js';
 import { RECORD_ATTRIBUTE, deletedLabel, openOwn, openVolume, quotaOf, readRecord, type VolumeRecord } from './volume_record.js';
 
@@ -59,12 +59,13 @@ async function existing(pool: Pool, uuid: Uuid, { record, capacity }: VolumeRequ
 async function format(pool: Pool, record: VolumeRecord, quota: bigint): Promise<void> {
   const uuid = volumeUuid(record.name);
   const attrs = { [RECORD_ATTRIBUTE]: Buffer.from(JSON.stringify(record)) };
-  await dfsContCreate(pool, { ...(record.format as DfsFormat), uuid, label: incompleteLabel(uuid), props: record.props, attrs });
+  const { total_quota: _percentage, ...props } = record.props;
+  await dfsContCreate(pool, { ...(record.format as DfsFormat), uuid, label: incompleteLabel(uuid), props, attrs });
   try {
     await using container = await pool.contOpen(uuid, { mode: 'rw' });
     const dfs = await dfsMount(container, { posix: true });
     await dfs.chmod('/', ROOT_MODE).finally(() => dfs.umount());
-    await container.setProps({ label: ownName(record.name), quota });
+    await container.setProps({ label: ownName(record.name), ...limitsFor(quota, record.props) });
   } catch (error) {
     // the next attempt would destroy it too, but there may be none
     await pool.contDestroy(incompleteLabel(uuid), { force: true }).catch(() => undefined);
@@ -83,13 +84,23 @@ async function copy(system: System, to: Pool, record: VolumeRecord, source: Volu
   }
   const snapshot = await ('snapshot' in source ? from.findSnapshot(source.snapshot) : cloneSnapshot(from, uuid));
   const notice = (text: string): void => log.warn(`volume ${record.name}: ${text}`);
-  const target = { uuid, label: () => ownName(record.name), props: { ...record.props, quota }, keepsOwner: false, notice };
+  const target = {
+    uuid,
+    label: () => ownName(record.name),
+    props: { ...record.props, ...limitsFor(quota, record.props) },
+    keepsOwner: false,
+    notice,
+  };
   await importContainer(to, { ...target, signal: new AbortController().signal }, (sink, signal) =>
     exportContainer(
       from,
       async (item) => {
-        if (item.kind !== 'attribute' || item.name !== RECORD_ATTRIBUTE) await sink(item);
-        if (item.kind === 'container') await sink({ kind: 'attribute', name: RECORD_ATTRIBUTE, data: Buffer.from(JSON.stringify(record)) });
+        if (item.kind === 'container') {
+          // the source's limit belongs to its size and its class
+          const { total_quota: _ofSource, ...props } = item.props;
+          await sink({ ...item, props });
+          await sink({ kind: 'attribute', name: RECORD_ATTRIBUTE, data: Buffer.from(JSON.stringify(record)) });
+        } else if (item.kind !== 'attribute' || item.name !== RECORD_ATTRIBUTE) await sink(item);
       },
       { snapshot, signal, notice, totals: { objects: 0, bytes: 0 } },
     ),

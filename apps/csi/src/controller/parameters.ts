@@ -64,6 +64,14 @@ export function quotaFor({ requiredBytes, limitBytes }: CapacityRange): bigint {
   return quota;
 }
 
+/** The properties that limit a volume of this size. `props`: those of its StorageClass. */
+export function limitsFor(quota: bigint, props: VolumeParameters['props'] = {}): Record<string, bigint> {
+  const percent = Number.parseInt(props['total_quota'] ?? '');
+  if (!percent) return { quota };
+  const total = (quota * BigInt(percent)) / 100n;
+  return { quota, total_quota: total < CAPACITY_BYTES.max ? total : CAPACITY_BYTES.max };
+}
+
 export function isInRange(quotaBytes: bigint, { requiredBytes, limitBytes }: CapacityRange): boolean {
   return quotaBytes >= requiredBytes && (limitBytes === 0n || quotaBytes <= limitBytes);
 }
@@ -76,7 +84,8 @@ function parseProperties(text: string): Record<string, string> {
   const pairs = [...parseKeyValues(text)];
   for (const [name, value] of pairs) {
     if (OWN_PROPERTIES.includes(name)) throw new Error(`the driver sets ${name}`);
-    CONTAINER_PROPERTIES.parse(name, value, 'create');
+    if (name !== 'total_quota') CONTAINER_PROPERTIES.parse(name, value, 'create');
+    else if (!/^[1-9]\d{2,5}%$/.test(value)) throw new Error("total_quota is a percentage of the volume's size, from 100%, such as 300%");
   }
   return Object.fromEntries(pairs);
 }

@@ -5,7 +5,7 @@ import type { CapacityRange } from '@daos/proto/csi/csi';
 
 import type { VolumeId } from '../ids.js';
 import { CsiError, unlessMissing } from '../status.js';
-import { isInRange, quotaFor } from './parameters.js';
+import { isInRange, limitsFor, quotaFor } from './parameters.js';
 import type { System } from './system.js';
 import { deletedLabel, hasOwnSnapshots, openOwn, openVolume, quotaOf, readRecord } from './volume_record.js';
 
@@ -40,7 +40,7 @@ export async function expandVolume(system: System, id: VolumeId, capacity: Capac
   const quota = present > wanted ? present : wanted;
   if (!isInRange(quota, capacity)) throw new CsiError('OUT_OF_RANGE', `the volume has ${present} bytes already, and cannot shrink`);
   // also when it is stored already: an attempt that has failed may not have told all targets
-  await container.setProps({ quota });
+  await container.setProps(limitsFor(quota, (await readRecord(container))?.props));
   return quota;
 }
 

@@ -16,7 +16,7 @@ import { ObjectExporter } from './export_objects.js';
 import type { RecordSink, Totals } from './records.js';
 
 /** The label is stored separately, the ACL needs its own permission, earlier servers know no quota, and the others describe the pool that holds the container. */
-const OTHER_PROPERTIES = ['label', 'acl', 'quota', 'status', 'global_version', 'obj_version'];
+const OTHER_PROPERTIES = ['label', 'acl', 'quota', 'total_quota', 'status', 'global_version', 'obj_version'];
 
 export interface ExportOptions {
   /** Undefined: properties and attributes only. */
@@ -55,11 +55,13 @@ async function readProps(container: Container, { signal, notice }: ExportOptions
     notice(`not permitted to read the ACL of container ${container.label ?? container.uuid}; only its owner will have access to the copy`);
     return [];
   });
-  const quota = await container.getProps(['quota'], { signal }).catch((error: unknown) => {
-    if (!isDaosError(error, 'INVAL')) throw error;
-    return [];
-  });
-  return Object.fromEntries([...props, ...acl, ...quota.filter(({ value }) => value !== 0n)].map(({ name, value }) => [name, value]));
+  const ifKnown = (name: string): Promise<typeof props> =>
+    container.getProps([name], { signal }).catch((error: unknown) => {
+      if (!isDaosError(error, 'INVAL')) throw error;
+      return [];
+    });
+  const quotas = [...(await ifKnown('quota')), ...(await ifKnown('total_quota'))];
+  return Object.fromEntries([...props, ...acl, ...quotas.filter(({ value }) => value !== 0n)].map(({ name, value }) => [name, value]));
 }
 
 async function exportAttributes(container: Container, sink: RecordSink, signal: AbortSignal): Promise<void> {

@@ -10,7 +10,7 @@ import { ValueWriter } from './value_writer.js';
 
 const OWNER_ONLY_ACL: readonly string[] = ['A::OWNER@:rwdtTaAo'];
 /** Set last: they make the container usable, and may take away the caller's access. The original may have exceeded its quota. */
-const FINAL_PROPERTIES = ['root_oids', 'acl', 'owner', 'group', 'quota'];
+const FINAL_PROPERTIES = ['root_oids', 'acl', 'owner', 'group', 'quota', 'total_quota'];
 
 export interface ImportOptions {
   /** Default: a random one. Needs a label. */

@@ -79,6 +79,8 @@ export function formatContainer({ info, poolUuid, posix, usage }: ShownContainer
     rows.push(
       ['Used', `${formatBinaryBytes(usage.usedBytes)}${usage.isComplete ? '' : ' so far; targets are still counting'}`],
       ['Quota', usage.quotaBytes === 0 ? 'none' : formatBinaryBytes(usage.quotaBytes)],
+      ['Snapshots and Old Versions', formatBinaryBytes(usage.retainedBytes)],
+      ['Total Quota', usage.totalQuotaBytes === 0 ? 'none' : formatBinaryBytes(usage.totalQuotaBytes)],
     );
   }
   return formatEntity('', rows, NAME_WIDTH);
@@ -106,7 +108,13 @@ export function containerJson({ info, poolUuid, health, posix, usage }: ShownCon
       : {}),
     open_time: timeText(info.openTime),
     close_modify_time: timeText(info.closeModifyTime),
-    ...(usage && { used_bytes: usage.usedBytes, used_is_complete: usage.isComplete, quota_bytes: usage.quotaBytes }),
+    ...(usage && {
+      used_bytes: usage.usedBytes,
+      used_is_complete: usage.isComplete,
+      quota_bytes: usage.quotaBytes,
+      retained_bytes: usage.retainedBytes,
+      total_quota_bytes: usage.totalQuotaBytes,
+    }),
   };
 }
 

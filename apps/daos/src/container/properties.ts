@@ -1,5 +1,6 @@
 import type { Container, PropValue } from '@daos/client';
-import { CONTAINER_PROPERTIES, ContProp, DaosError, noEffectNotices, type Property } from '@daos/common';
+import { CONTAINER_PROPERTIES, DaosError, noEffectNotices, type Property } from '@daos/common';
+import { isQuotaProperty } from '@daos/common/internal';
 import { ContextError, formatTable, parseKeys } from '@daos/control';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
@@ -21,7 +22,7 @@ export async function runGet(context: VerbContext): Promise<VerbResult> {
       .sort((a, b) => SHOWN_PROPERTIES.indexOf(a) - SHOWN_PROPERTIES.indexOf(b))
       .flatMap((property) => {
         // a quota is listed only when it is set, or asked for
-        const isUnset = property.number === ContProp.QUOTA && typeof list === 'string';
+        const isUnset = isQuotaProperty(property.number) && typeof list === 'string';
         const prop = byName.get(property.name) ?? (isUnset ? { value: 0n } : undefined);
         return prop ? [{ property, ...shownValue(property, prop.value) }] : [];
       });

@@ -110,9 +110,10 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
       if (!isDaosError(error, 'NOTSUPPORTED')) throw error;
     });
     const [pool, usage] = await Promise.all([this.poolSpace(options), limited]);
-    if (!usage?.quotaBytes) return pool;
-    const freeBytes = Math.max(0, usage.quotaBytes - usage.usedBytes);
-    return { ...pool, totalBytes: usage.quotaBytes, freeBytes, availableBytes: Math.min(freeBytes, pool.availableBytes) };
+    if (!usage?.quotaBytes && !usage?.totalQuotaBytes) return pool;
+    const [quota, totalQuota] = [usage.quotaBytes || Infinity, usage.totalQuotaBytes || Infinity];
+    const freeBytes = Math.max(0, Math.min(quota, totalQuota - usage.retainedBytes) - usage.usedBytes);
+    return { ...pool, totalBytes: Math.min(quota, totalQuota), freeBytes, availableBytes: Math.min(freeBytes, pool.availableBytes) };
   }
 
   async allocOids(count: number, options?: OpOptions): Promise<bigint> {

@@ -36,9 +36,13 @@ export interface ContainerInfo extends ContainerCounters {
 export interface ContainerUsage {
   /** Of the current keys and values. Replicas, parity, snapshots and overwritten versions do not count. */
   readonly usedBytes: number;
+  /** Of snapshots, and of overwritten or deleted versions that are not reclaimed yet. Replicas and parity do not count. */
+  readonly retainedBytes: number;
+  /** The property `total_quota`, which limits the sum of both; 0 for none. */
+  readonly totalQuotaBytes: number;
   /** The property `quota`; 0 for none. */
   readonly quotaBytes: number;
-  /** False while a target that has restarted is still counting: `usedBytes` is then too low. */
+  /** False while a target is counting, as after an upgrade or a rebuild. */
   readonly isComplete: boolean;
 }
 
@@ -182,7 +186,7 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   poolSpace(
     options?: OpOptions,
   ): Promise<{ totalBytes: number; freeBytes: number; availableBytes: number; totalFiles: number; availableFiles: number }>;
-  /** What `statfs` reports: as `poolSpace`, but with a quota the size is the quota, and no more is free than that leaves. */
+  /** What `statfs` reports: as `poolSpace`, but with quotas the size is the smaller one, and no more is free than both leave. */
   space(options?: OpOptions): ReturnType<Container['poolSpace']>;
   /** Names the handle on the servers. It changes with each reconnection. */
   readonly handleId?: Uuid;

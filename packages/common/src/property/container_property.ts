@@ -45,7 +45,13 @@ export const ContProp = {
   PERF_DOMAIN: 0x101a,
   /** Not in DAOS. A query of all properties returns it only when it is set. */
   QUOTA: 0x1400,
+  /** Likewise. */
+  TOTAL_QUOTA: 0x1401,
 } as const;
+
+export function isQuotaProperty(number: number): boolean {
+  return number === ContProp.QUOTA || number === ContProp.TOTAL_QUOTA;
+}
 
 /** Container layouts, numbered as `layout_type` holds them. */
 export const ContLayout = {
@@ -323,6 +329,15 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     number: C.QUOTA,
     name: 'quota',
     description: 'Quota',
+    defaultValue: 0n,
+    min: QUOTA_BYTES_MIN,
+    max: BigInt(Number.MAX_SAFE_INTEGER),
+    zeroAllowed: true,
+  }),
+  sizeProperty({
+    number: C.TOTAL_QUOTA,
+    name: 'total_quota',
+    description: 'Total Quota',
     defaultValue: 0n,
     min: QUOTA_BYTES_MIN,
     max: BigInt(Number.MAX_SAFE_INTEGER),

@@ -15,11 +15,13 @@ import {
   CONT_SNAP_DESTROY,
   CONT_SNAP_LIST,
   CONT_SNAP_LIST_NAMED,
+  CONT_SPACE_QUERY,
   CONT_USAGE_QUERY,
 } from '../rpc.js';
 import type { ContInfo, ContSnapshot, ContUsage } from '../types.js';
 import type { DcCont } from './container.js';
 import { contCall } from './reconnect.js';
+import { NO_TOTALS, orEarlier } from '../fallback.js';
 
 /** Counters and times of the container as they are now. */
 export async function dcContQuery(cont: DcCont, options: DcOptions = {}): Promise<ContInfo> {
@@ -84,7 +86,8 @@ export async function dcContListNamedSnapshots(cont: DcCont, options: DcOptions 
 
 /** See CONT_USAGE_QUERY. DER_NOTSUPPORTED while a server runs an earlier release. */
 export function dcContUsage(cont: DcCont, needsQuota: boolean, options: DcOptions = {}): Promise<ContUsage> {
-  return contCall(cont, CONT_USAGE_QUERY, { needsQuota }, options).catch(needsUpgrade('quotas'));
+  const earlier = async (): Promise<ContUsage> => ({ ...NO_TOTALS, ...(await contCall(cont, CONT_USAGE_QUERY, { needsQuota }, options)) });
+  return orEarlier(contCall(cont, CONT_SPACE_QUERY, { needsQuota }, options), earlier).catch(needsUpgrade('quotas'));
 }
 
 function needsUpgrade(feature: string): (error: unknown) => never {

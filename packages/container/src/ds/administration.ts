@@ -3,7 +3,8 @@ import type { Xstream } from '@daos/engine';
 import { svcCall, type PoolSvcTarget } from '@daos/pool/ds';
 import { propsToWire, type PoolContainer } from '@daos/pool/rpc';
 
-import { CONT_PROP_SET_BYLABEL, CONT_USAGE_LIST, type ContUsage } from '../rpc.js';
+import { CONT_PROP_SET_BYLABEL, CONT_SPACE_LIST, CONT_USAGE_LIST, type ContUsage } from '../rpc.js';
+import { NO_TOTALS, orEarlier } from '../fallback.js';
 
 /**
  * Changes owner and group (`name@`) of a container in the name of the administrator, from the system xstream of any
@@ -25,6 +26,8 @@ export async function dsContSetOwner(
 
 /** The containers of a pool with their use and quota, from the system xstream of any engine. */
 export async function dsContListUsage(xs: Xstream, pool: PoolSvcTarget): Promise<(PoolContainer & ContUsage)[]> {
-  const { containers } = await svcCall(xs, pool, CONT_USAGE_LIST, {});
+  const { containers } = await orEarlier(svcCall(xs, pool, CONT_SPACE_LIST, {}), async () => ({
+    containers: (await svcCall(xs, pool, CONT_USAGE_LIST, {})).containers.map((one) => ({ ...NO_TOTALS, ...one })),
+  }));
   return containers.map((container) => ({ ...container, label: container.label }));
 }

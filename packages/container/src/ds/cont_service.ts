@@ -43,7 +43,7 @@ import {
   labelKey,
 } from './layout.js';
 import { ContLeftovers } from './leftovers.js';
-import type { UsageBounds, UsageRequest } from './quota/bounds.js';
+import type { UsageReport, UsageRequest } from './quota/reports.js';
 import { ContQuotas } from './quota/cont_quotas.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
 import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
@@ -92,7 +92,7 @@ export interface ContServiceHost {
    */
   destroy(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<number[]>;
   /** The use of containers on the listed targets of each rank, summed. Ranks that are away add nothing; throws the first failure of another. */
-  usage(targets: ReadonlyMap<number, readonly number[]>, request: Omit<UsageRequest, 'targets'>): Promise<UsageBounds[]>;
+  usage(targets: ReadonlyMap<number, readonly number[]>, request: Omit<UsageRequest, 'targets'>): Promise<UsageReport[]>;
 }
 
 /** The containers of one pool: metadata in the pool's database, handles at every target. */

@@ -27,6 +27,7 @@ import {
   CONT_SNAP_DESTROY,
   CONT_SNAP_LIST,
   CONT_SNAP_LIST_NAMED,
+  CONT_SPACE_QUERY,
   CONT_USAGE_QUERY,
   POOL_FILTER_CONT,
 } from '../rpc.js';
@@ -131,6 +132,9 @@ function serveMetadata(system: PoolSystem, of: FindContService): void {
     const { info, props } = await contQuery(of(context), ref(context), context.body.props);
     return { body: { info: infoToWire(info), props: propsToWire(props) } };
   });
+  servePoolRpc(system, CONT_SPACE_QUERY, async (context) => ({
+    body: await contUsage(of(context), ref(context), context.body.needsQuota),
+  }));
   servePoolRpc(system, CONT_USAGE_QUERY, async (context) => ({
     body: await contUsage(of(context), ref(context), context.body.needsQuota),
   }));

@@ -10,10 +10,13 @@ import {
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
   CONT_TGT_STATUS,
+  CONT_TGT_SPACE,
   CONT_TGT_USAGE,
 } from '../rpc.js';
 import type { ContGrant, ContServiceHost, RevokeOptions } from './cont_service.js';
-import { sumBounds, type UsageBounds, type UsageRequest } from './quota/bounds.js';
+import { sumReports, type UsageReport, type UsageRequest } from './quota/reports.js';
+import { orEarlier } from '../fallback.js';
+import { reportOf } from './quota/earlier_release.js';
 
 const RANK_TIMEOUT_MS = 15_000;
 /** How long an open or a close waits for a rank. It locks the service meanwhile, so every other client waits too. */
@@ -68,12 +71,16 @@ export class ContRanks implements ContServiceHost {
     return ranks.filter((rank) => !alive.includes(rank) || left.includes(rank));
   }
 
-  async usage(targets: ReadonlyMap<number, readonly number[]>, request: Omit<UsageRequest, 'targets'>): Promise<UsageBounds[]> {
-    const reports: (readonly UsageBounds[])[] = [];
+  async usage(targets: ReadonlyMap<number, readonly number[]>, request: Omit<UsageRequest, 'targets'>): Promise<UsageReport[]> {
+    const reports: (readonly UsageReport[])[] = [];
     await this.allPresent(this.alive([...targets.keys()]), async (rank) => {
-      reports.push((await this.one(rank, CONT_TGT_USAGE, { ...request, targets: targets.get(rank) ?? [] })).usages);
+      const input = { ...request, targets: targets.get(rank) ?? [] };
+      const { usages } = await orEarlier(this.one(rank, CONT_TGT_SPACE, input), async () => ({
+        usages: (await this.one(rank, CONT_TGT_USAGE, input)).usages.map((bounds) => reportOf(bounds, request.effort)),
+      }));
+      reports.push(usages);
     });
-    return sumBounds(reports, request.containers.length);
+    return sumReports(reports, request.containers.length);
   }
 
   /** Not for snapshots: a rank that is dead but still in the group may only be paused, and then completes its writes. */

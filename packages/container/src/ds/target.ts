@@ -15,7 +15,7 @@ import type { DsContHandle } from './handle.js';
 import { openOrCreate } from './open_or_create.js';
 import type { ContPlacement } from './ops/placement.js';
 import type { ContModuleOptions } from './options.js';
-import type { UsageRequest } from './quota/bounds.js';
+import type { UsageRequest } from './quota/reports.js';
 import { TargetQuotas } from './quota/target_quotas.js';
 import type { ContHealth } from './redundancy.js';
 import { startScrub, type FindSoundBytes, type TargetScrub } from './scrub/target_scrub.js';
@@ -64,7 +64,7 @@ export class ContTarget {
     private readonly xs: TargetXstream,
     private readonly background: Background,
   ) {
-    this.quotas = new TargetQuotas(xs, (pool, container, work) => this.withShard(pool, container, work));
+    this.quotas = new TargetQuotas(xs, (pool, container, work) => this.withShard(pool, container, work), background.aggregation);
     background.aggregation.onHistory((pool, container, history) => this.containers.get(`${pool}/${container}`)?.epochs.update(history));
   }
 
@@ -109,7 +109,7 @@ export class ContTarget {
     open.handles++;
     if (grant.isUnclean !== open.health.isUnclean) open.health.notified(grant.isUnclean);
     this.unknown.delete(grant.handle);
-    const allowance = this.quotas.allowanceOf(grant.pool, open.vos);
+    const allowance = this.quotas.allowanceOf(grant.pool, child.vos, open.vos);
     if (grant.capas & GRANT_HAS_QUOTA) allowance.notified();
     const handle = new TargetHandle(child, open, grant, allowance);
     this.handles.set(grant.handle, handle);

@@ -11,6 +11,8 @@ import {
   CONT_HISTORY_FETCH,
   CONT_PLACEMENT_FETCH,
   CONT_QUOTA_FETCH,
+  CONT_SPACE_FETCH,
+  CONT_SPACE_LIST,
   CONT_REPORT_LOSS,
   CONT_REPORT_TOLERANCE,
   CONT_TGT_CLOSE,
@@ -19,6 +21,7 @@ import {
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
   CONT_TGT_STATUS,
+  CONT_TGT_SPACE,
   CONT_TGT_USAGE,
   CONT_USAGE_LIST,
 } from '../rpc.js';
@@ -28,12 +31,14 @@ import type { FindContService } from './handlers.js';
 import { contHistory } from './ops/history.js';
 import { contGrant } from './ops/open.js';
 import { contPlacement, type ContPlacement } from './ops/placement.js';
-import { sumBounds, type QuotaState, type UsageBounds, type UsageRequest } from './quota/bounds.js';
+import { sumReports, type QuotaState, type UsageReport, type UsageRequest } from './quota/reports.js';
 import { findHandle } from './records.js';
 import type { ContHealth } from './redundancy.js';
 import type { HandleUuid } from './target.js';
 import { ContTargetOp, type ContUuids } from './target_op.js';
 import type { ReportedTolerance } from './tolerance.js';
+import { NO_TOTALS, orEarlier } from '../fallback.js';
+import { boundsOf, stateOf, verdictOf } from './quota/earlier_release.js';
 
 /** How long a target's question to the leader may take. */
 const FETCH_TIMEOUT_MS = 20_000;
@@ -169,19 +174,36 @@ function serveHealth(system: PoolSystem, of: FindContService): void {
 function serveQuotas(system: PoolSystem, of: FindContService): void {
   const { xs, caller } = system;
   const serverOnly = { serverOnly: true };
+  const report = async (request: UsageRequest): Promise<UsageReport[]> =>
+    sumReports(await xs.onTargets<UsageRequest, UsageReport[]>(ContTargetOp.USAGE, request), request.containers.length);
+  caller.handle(CONT_TGT_SPACE, async (request) => {
+    checkServer(CONT_TGT_SPACE.name, request);
+    return { output: { usages: await report(request.input) } };
+  });
   caller.handle(CONT_TGT_USAGE, async (request) => {
     checkServer(CONT_TGT_USAGE.name, request);
-    const reports = await xs.onTargets<UsageRequest, UsageBounds[]>(ContTargetOp.USAGE, request.input);
-    return { output: { usages: sumBounds(reports, request.input.containers.length) } };
+    const containers = request.input.containers.map((one) => ({ ...one, ...NO_TOTALS, usedBytes: 0 }));
+    return { output: { usages: (await report({ ...request.input, containers, wantsReclaim: false })).map(boundsOf) } };
   });
+  servePoolRpc(system, CONT_SPACE_LIST, async (context) => ({ body: { containers: await of(context).quotas.list() } }), serverOnly);
   servePoolRpc(system, CONT_USAGE_LIST, async (context) => ({ body: { containers: await of(context).quotas.list() } }), serverOnly);
   servePoolRpc(
     system,
-    CONT_QUOTA_FETCH,
+    CONT_SPACE_FETCH,
     async (context) => ({ body: await of(context).quotas.decide(context.body.container) }),
     serverOnly,
   );
+  servePoolRpc(
+    system,
+    CONT_QUOTA_FETCH,
+    async (context) => ({ body: verdictOf(await of(context).quotas.decide(context.body.container)) }),
+    serverOnly,
+  );
   xs.operation(ContTargetOp.QUOTA, async ({ pool, container }: ContUuids): Promise<QuotaState> => {
-    return (await dcRsvcCall(system.peer(pool), CONT_QUOTA_FETCH, UUID_NIL, { container }, fetchOptions(system))).body;
+    const [peer, options] = [system.peer(pool), fetchOptions(system)];
+    return orEarlier(
+      dcRsvcCall(peer, CONT_SPACE_FETCH, UUID_NIL, { container }, options).then(({ body }) => body),
+      async () => stateOf((await dcRsvcCall(peer, CONT_QUOTA_FETCH, UUID_NIL, { container }, options)).body),
+    );
   });
 }

@@ -292,6 +292,13 @@ function aclToWire(acl: PoolAcl): Partial<ACLResp> {
 }
 
 function usageToWire(container: Awaited<ReturnType<typeof dsContListUsage>>[number]): ListContResp_Cont {
-  const { uuid, label = '', usedBytes, quotaBytes, isComplete } = container;
-  return { uuid, label, usedBytes: isComplete ? BigInt(usedBytes) : undefined, quotaBytes: BigInt(quotaBytes) };
+  const { uuid, label = '', usedBytes, retainedBytes, quotaBytes, totalQuotaBytes, isComplete } = container;
+  return {
+    uuid,
+    label,
+    usedBytes: isComplete ? BigInt(usedBytes) : undefined,
+    quotaBytes: BigInt(quotaBytes),
+    retainedBytes: isComplete ? BigInt(retainedBytes) : undefined,
+    totalQuotaBytes: BigInt(totalQuotaBytes),
+  };
 }

@@ -17,7 +17,7 @@ export interface SpaceWaitHost {
   reclaimFor(pool: Uuid, tier: VosTier): boolean;
 }
 
-type Write = Pick<RpcRequest<{ readonly head: ObjHead }>, 'input' | 'dataLength' | 'timeLeftMs'>;
+export type Write = Pick<RpcRequest<{ readonly head: ObjHead }>, 'input' | 'dataLength' | 'timeLeftMs'>;
 
 /**
  * Makes writers wait for reclaimable space. The target holds nothing meanwhile: it fails the modification with DER_UPDATE_AGAIN, and the
@@ -59,7 +59,7 @@ export function spaceFlagsOf({ flags }: ObjHead): number {
   return flags & ObjFlag.GRANTED ? VosFlag.GRANTED : 0;
 }
 
-function canRetry(write: Write): boolean {
+export function canRetry(write: Write): boolean {
   return write.timeLeftMs() > RETRY_WITHIN_MS;
 }
 

@@ -48,7 +48,10 @@ export async function serveUpdate(target: ObjTarget, write: ObjWrite<ObjUpdateIn
         admitted = await target.admitWrite(head);
       }
     }
-    const charge = admitted.handle.allowance?.isLimited ? chargeOf(head, data.length, isSuperblock(head.oid)) : undefined;
+    const { handle, unit: oid, flavours } = admitted;
+    const charge = handle.allowance?.isLimited
+      ? chargeOf(request, handle.container, [{ oid, flavours, dkey: input.dkey, iods: content.iods }], data.length, isSuperblock(head.oid))
+      : undefined;
     const waiting = charge && awaitAllowance(target, admitted, head, charge);
     if (waiting) admitted = await waiting;
     return await write.run(new UpdateTask(target, write, admitted, content, data, charge));

@@ -267,7 +267,7 @@ export class Aggregation {
     const isPunched = newest.punchMinor > newest.updateMinor || above.hides(newest.epoch, newest.updateMinor);
     // a punch that came late does not reach what was written after it
     if (!isPunched || newestWriteBelow(path, head) > maxOf(newest.epoch, above.epoch)) return false;
-    this.container.detach(head);
+    this.container.detach(path.keys);
     levelOf(this.work.counts, head).deleted++;
     return true;
   }
@@ -289,7 +289,7 @@ export class Aggregation {
       const hasOlder = range.lo > 0n && hasPunchSince(head.log, range.lo) && !isEmpty(this.container, head);
       const isForgotten = collapse(head.log, CollapseMode.AGGREGATE, { hasOlder, ...range }, above, view);
       if (head.log.version !== version) heads.modified(head);
-      if (isForgotten && removeIfEmpty(this.container, head)) levelOf(this.work.counts, head).deleted++;
+      if (isForgotten && removeIfEmpty(this.container, path.keys)) levelOf(this.work.counts, head).deleted++;
       return false;
     } catch (error) {
       if (head.log.version !== version) heads.modified(head);

@@ -1,6 +1,6 @@
 import type { EcStripe } from '../contract/values.js';
 import { Availability } from '../dtx/view.js';
-import type { AkeyHead } from '../layout/head.js';
+import type { AkeyHead, AkeyPath } from '../layout/head.js';
 import { MINOR_REMOVE, PARITY_BIT, isNewer, isParity, isSameExtent, type IndexRange } from '../value/extent/extent_ref.js';
 import type { ExtentWatch } from '../value/extent/extent_watch.js';
 import type { ValueRecord } from '../value/value_record.js';
@@ -112,7 +112,11 @@ class CodedArrayPass {
   private delete(record: ValueRecord, how: 'delete' | 'deleteCovered' = 'delete'): void {
     const { extents, heads } = this.work.container.store;
     const head = this.path.current() as AkeyHead | undefined;
-    if (!head || !extents[how](head, record)) return;
+    if (!head) return;
+    const { meter } = this.work.container;
+    const [keys, remove] = [this.path.keys as AkeyPath, (): boolean => extents[how](head, record)];
+    // a copy under parity is still visible
+    if (!(how === 'delete' ? meter.values(keys, record, remove) : meter.reclaim(keys, remove))) return;
     this.work.counts.recxs++;
     heads.modified(head);
     this.work.pacer.spend('delete');

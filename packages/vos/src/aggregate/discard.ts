@@ -108,7 +108,9 @@ export class Discard {
     const release = await holdObject(this.work, head.no, 'discard');
     try {
       const path = new Path(this.container.heads, head, undefined);
-      if (path.current()) await work(path);
+      if (!path.current()) return;
+      this.container.ledger.mark(path.keys.object);
+      await work(path);
     } finally {
       release();
     }
@@ -121,7 +123,7 @@ export class Discard {
     const head = path.current();
     if (!head) return NOTHING;
     if (head instanceof ObjectHead && this.isAllOf(head)) {
-      container.detach(head);
+      container.detach(path.keys);
       return NOTHING;
     }
     const next = head.log.entries().find(({ epoch }) => epoch > range.hi)?.epoch ?? EPOCH_MAX;
@@ -140,7 +142,7 @@ export class Discard {
     // what a transaction is writing right now stays
     if (now.log.entries().some(({ epoch }) => isIn(range, epoch))) isBusy = true;
     if (now instanceof ObjectHead && !isBusy && isIn(range, now.maxWrite)) this.lowerMaxWrite(now);
-    if (now.log.count === 0 && !isBusy) removeIfEmpty(container, now);
+    if (now.log.count === 0 && !isBusy) removeIfEmpty(container, path.keys);
     const first = now.log.entries().find(({ epoch, updateMinor, punchMinor }) => epoch > range.hi && updateMinor > punchMinor);
     return { isBusy, first: first && first.epoch < until ? { epoch: first.epoch, minor: first.updateMinor } : undefined };
   }

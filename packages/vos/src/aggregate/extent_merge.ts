@@ -226,7 +226,8 @@ export class ExtentMerge {
       if (!now) continue;
       // it may be as new as what replaces it, and then can come up again where a newer record is deleted
       const isCovered = record.minor <= MINOR_MAX && this.watch.uncoverings === this.uncoverings;
-      if (!(isCovered ? extents.deleteCovered(now.head, record) : extents.delete(now.head, record))) continue;
+      const remove = (): boolean => (isCovered ? extents.deleteCovered(now.head, record) : extents.delete(now.head, record));
+      if (!this.work.container.meter.reclaim(this.path.keys, remove)) continue;
       this.work.counts.mergedRecs++;
       heads.modified(now.head);
       this.watch.isDisturbed = false;

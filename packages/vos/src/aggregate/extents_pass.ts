@@ -162,7 +162,7 @@ class ArrayPass {
   private delete(ref: ExtentRef, how: 'delete' | 'deleteCovered' = 'delete'): void {
     const { extents, heads } = this.work.container.store;
     const head = this.path.current() as AkeyHead | undefined;
-    if (!head || !extents[how](head, ref)) return;
+    if (!head || !this.work.container.meter.reclaim(this.path.keys, () => extents[how](head, ref))) return;
     this.work.counts.recxs++;
     heads.modified(head);
     // our own change

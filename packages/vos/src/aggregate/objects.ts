@@ -1,7 +1,7 @@
 import { isDaosError } from '@daos/common';
 
 import type { Container } from '../container_state.js';
-import { AkeyHead, ObjectHead, type Head } from '../layout/head.js';
+import { AkeyHead, ObjectHead, lastOf, type Head, type KeyPath } from '../layout/head.js';
 import { Space } from '../layout/spaces.js';
 import type { HoldKind } from '../object_holds.js';
 import { isChildless } from './rows.js';
@@ -14,9 +14,9 @@ export function isEmpty(container: Container, head: Head): boolean {
 }
 
 /** Removes a head whose log is empty when nothing is left below it. True when it did. */
-export function removeIfEmpty(container: Container, head: Head): boolean {
-  if (!isEmpty(container, head)) return false;
-  container.detach(head);
+export function removeIfEmpty(container: Container, path: KeyPath): boolean {
+  if (!isEmpty(container, lastOf(path))) return false;
+  container.detach(path);
   return true;
 }
 

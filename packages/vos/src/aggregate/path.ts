@@ -1,7 +1,7 @@
 import type { Epoch } from '@daos/common';
 
 import { LogState, type LogViewer } from '../ilog/log_state.js';
-import type { Head } from '../layout/head.js';
+import type { AkeyHead, DkeyHead, Head, KeyPath, ObjectHead } from '../layout/head.js';
 import type { Heads } from '../layout/heads.js';
 
 /** An object, dkey or akey that is being worked on, across slices: its head may fall out of memory, or be deleted. */
@@ -25,6 +25,14 @@ export class Path {
     if (head?.no !== this.last.no) return undefined;
     this.last = head;
     return head;
+  }
+
+  /** The heads that `current` has just found. */
+  get keys(): KeyPath {
+    const { parent, last } = this;
+    if (!parent) return { object: last as ObjectHead };
+    const { object, dkey } = parent.keys;
+    return dkey ? { object, dkey, akey: last as AkeyHead } : { object, dkey: last as DkeyHead };
   }
 
   /** What is in force at `epoch`, above and at this level. Good until the next call. Call when it is there. */

@@ -89,11 +89,8 @@ export class Rewrite {
     }
     umem.touch();
     for (const { reservation } of made) if (reservation) data.publish(reservation);
-    extents.merge(
-      now.head,
-      made.map(({ record }) => record),
-      sources,
-    );
+    const merged = made.map(({ record }) => record);
+    this.work.container.meter.reclaim(this.path.keys, () => extents.merge(now.head, merged, sources));
     heads.modified(now.head);
     this.work.pacer.replaced(sources.length);
     // our own changes

@@ -13,13 +13,14 @@ const PAGE_ROWS = 64;
 export class ChildRows {
   private readonly from = new IndexKey();
   private readonly to = new IndexKey();
-  private last: Uint8Array | undefined;
   private isAtEnd = false;
 
   constructor(
     private readonly store: Store,
     private readonly space: number,
     private readonly parentNo: number,
+    /** The index key after which it goes on. */
+    private last?: Uint8Array,
   ) {}
 
   /** The next rows; undefined: there are no more. */

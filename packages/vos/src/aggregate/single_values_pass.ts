@@ -63,7 +63,7 @@ async function eachVersion(
     }
     // oldest first: whenever the newest one goes, the next one is looked for and moves
     for (const epoch of removed.reverse()) {
-      singles.delete(head, epoch);
+      container.meter.reclaim(path.keys, () => singles.delete(head, epoch));
       work.counts.singvs++;
       heads.modified(head);
       pacer.spend('delete');

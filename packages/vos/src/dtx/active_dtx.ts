@@ -1,5 +1,6 @@
 import type { Epoch, UnitOid } from '@daos/common';
 
+import type { KeyPath } from '../layout/head.js';
 import type { DtxId } from './dtx_id.js';
 import { DTX_WIDE, type DtxMembership } from './handle.js';
 
@@ -40,6 +41,8 @@ export interface DtxRecord {
   readonly kind: 'log' | 'single' | 'extent';
   /** The head whose log or values it is in. */
   readonly place: HeadPlace;
+  /** That head with those above it, as they were then. It is not stored. */
+  readonly path?: KeyPath | undefined;
   readonly epoch: Epoch;
   readonly minor: number;
   /** First and last index of an extent; 0 otherwise. */

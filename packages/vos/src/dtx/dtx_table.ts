@@ -3,7 +3,7 @@ import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt'
 
 import type { ChangeLog } from '../changes/change_log.js';
 import type { Store } from '../store.js';
-import type { Usage } from '../usage/usage.js';
+import type { Meter } from '../usage/meter.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxIdentity, type DtxRecord } from './active_dtx.js';
 import type { ActiveRows } from './active_rows.js';
 import type { CommittedRows } from './committed_rows.js';
@@ -41,10 +41,10 @@ export class DtxTable implements OpenTransactions {
     readonly committed: CommittedRows,
     /** Modifications in transactions at or below this epoch come too late. */
     private readonly modBound: () => Epoch,
-    private readonly usage: Usage,
+    meter: Meter,
     private readonly changes: ChangeLog,
   ) {
-    this.written = new WrittenRecords(store);
+    this.written = new WrittenRecords(store, meter);
   }
 
   /** Brings back what was open when the container was last in use; what was not prepared is aborted. */
@@ -429,7 +429,6 @@ export class DtxTable implements OpenTransactions {
     assert(!dtx.has(DtxFlag.PARTIAL_COMMITTED), 'a committed transaction is never rolled back');
     this.store.umem.touch();
     this.takeBack(dtx);
-    if (dtx.records.length > 0) this.usage.invalidate();
     dtx.state = DtxState.ABORTED;
     this.drop(dtx);
   }

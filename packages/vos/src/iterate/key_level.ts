@@ -184,7 +184,7 @@ export class KeyLevel implements Level {
   private delete(indexKey: Uint8Array, no: number): void {
     const head = this.context.store.heads.at(indexKey);
     if (head?.no !== no) throw new DaosError('NONEXIST', 'it was already removed');
-    this.context.container.detach(head);
+    this.context.container.detachHead(head);
   }
 }
 

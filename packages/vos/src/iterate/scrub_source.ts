@@ -76,8 +76,18 @@ function openContainer(pool: VosPool, uuid: Uuid, surroundings: ScrubSurrounding
     isStopping: () => surroundings.isContainerStopping(uuid),
     objects: () => objectsOf(context),
     valuesAt: (place) => valuesAt(context, place),
+    verifyUsage: (goesOn) => verifyUsage(container, goesOn),
     close: () => container.close(),
   };
+}
+
+async function verifyUsage(container: ContainerHandle, goesOn: () => Promise<boolean>): Promise<void> {
+  try {
+    await container.countUsage({ yield: async () => ((await goesOn()) ? 'tight' : 'stop') });
+  } catch (error) {
+    // the values of a full shard are verified all the same
+    if (!isDaosError(error, 'OP_CANCELED', 'NOSPACE', 'OVERLOAD_RETRY')) throw error;
+  }
 }
 
 async function* objectsOf(context: IterContext): AsyncGenerator<ScrubObject> {

@@ -62,6 +62,7 @@ export function valueItem(
         throw new DaosError('NOSYS', 'cannot delete a fragment of a sorted iteration: delete the extent that contains it');
       change(context, parent, (head) => {
         const { singles, extents } = context.store;
+        context.container.ledger.distrust();
         return record.isExtent ? extents.delete(head, ref) : singles.delete(head, epoch);
       });
     },

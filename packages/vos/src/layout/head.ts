@@ -39,12 +39,32 @@ export abstract class Head {
   abstract encode(into: Uint8Array, view: DataView): void;
 }
 
-/** Stored as: no u48 | highest write epoch u64 | log entries u32 | log | epoch of the last synchronization u64, if any. */
+/** An object, a dkey or an akey, with the heads above it. */
+export interface KeyPath {
+  readonly object: ObjectHead;
+  readonly dkey?: DkeyHead | undefined;
+  readonly akey?: AkeyHead | undefined;
+}
+
+export interface AkeyPath extends KeyPath {
+  readonly dkey: DkeyHead;
+  readonly akey: AkeyHead;
+}
+
+export function lastOf({ object, dkey, akey }: KeyPath): Head {
+  return akey ?? dkey ?? object;
+}
+
+/**
+ * Stored as: no u48 | highest write epoch u64 | log entries u32 | log | epoch of the last synchronization u64 | used bytes f64 | stored
+ * bytes f64. Releases before 0.3.0 ignore the last two, and end the row behind the log or the epoch: what is missing is 0.
+ */
 const OBJECT_FIXED_BYTES = 18;
 /** Where the highest epoch of a stored object's modifications stands. */
 export const OBJECT_MAX_WRITE_AT = 6;
 export const OBJECT_LOG_COUNT_AT = 14;
 const SYNC_BYTES = 8;
+const TALLY_BYTES = 16;
 
 export class ObjectHead extends Head {
   /** Highest epoch of any modification of the object. */
@@ -53,6 +73,9 @@ export class ObjectHead extends Head {
   sync: Epoch = 0n;
   /** Caches `usageShareOf`; 0 until an update needs it. Not stored. */
   usageShare = 0;
+  /** Its `Tally`, which only `Ledger` changes. */
+  usedBytes = 0;
+  storedBytes = 0;
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): ObjectHead {
     const view = viewOf(bytes);
@@ -61,11 +84,15 @@ export class ObjectHead extends Head {
     head.maxWrite = view.getBigUint64(6);
     const end = OBJECT_FIXED_BYTES + head.log.encodedBytes;
     if (bytes.length >= end + SYNC_BYTES) head.sync = view.getBigUint64(end);
+    if (bytes.length >= end + SYNC_BYTES + TALLY_BYTES) {
+      head.usedBytes = view.getFloat64(end + SYNC_BYTES);
+      head.storedBytes = view.getFloat64(end + SYNC_BYTES + 8);
+    }
     return head;
   }
 
   override get encodedBytes(): number {
-    return OBJECT_FIXED_BYTES + this.log.encodedBytes + (this.sync > 0n ? SYNC_BYTES : 0);
+    return OBJECT_FIXED_BYTES + this.log.encodedBytes + SYNC_BYTES + TALLY_BYTES;
   }
 
   override encode(_into: Uint8Array, view: DataView): void {
@@ -73,7 +100,9 @@ export class ObjectHead extends Head {
     view.setBigUint64(6, this.maxWrite);
     view.setUint32(OBJECT_LOG_COUNT_AT, this.log.countField);
     const end = this.log.encode(view, OBJECT_FIXED_BYTES);
-    if (this.sync > 0n) view.setBigUint64(end, this.sync);
+    view.setBigUint64(end, this.sync);
+    view.setFloat64(end + SYNC_BYTES, this.usedBytes);
+    view.setFloat64(end + SYNC_BYTES + 8, this.storedBytes);
   }
 }
 

@@ -8,6 +8,8 @@
  *   DEAD        · type, no                                → (empty) object, dkey or akey removed in the background
  *   DTX_ACTIVE  · container no, owner                     → transaction that is not decided yet
  *   DTX_COMMITTED · container no, sequence                → transactions committed in one batch
+ *   USAGE       · container no                            → used and stored bytes
+ *   USAGE       · container no, oid as in OBJECT          → (empty) object whose use has to be counted again
  *   CHANGE      · container no, COMPLETE                  → (empty) the change log covers the whole history
  *   CHANGE      · container no, FILED, first epoch of an interval, oid, sort key → (empty) changed in that interval
  *   CHANGE      · container no, PENDING, first epoch of a tick, no → changes that are not aggregated yet
@@ -36,6 +38,7 @@ export const Space = {
   DEAD: 0x22,
   DTX_ACTIVE: 0x24,
   DTX_COMMITTED: 0x25,
+  USAGE: 0x26,
   CHANGE: 0x2c,
   FREE: 0x30,
   VEA: 0x31,

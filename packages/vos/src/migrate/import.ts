@@ -212,6 +212,7 @@ class Import {
       container.objectMade();
       heads.modified(object);
     }
+    container.ledger.mark(object);
     this.object = object;
     this.dkey = this.akey = undefined;
     this.newest = maxWrite;

@@ -85,11 +85,12 @@ export function forgetDkey(
 
 /** What the object itself was, apart from its dkeys. */
 function forgetLog(container: VosContainer, { oid, epr }: Renewal): void {
-  const { heads, no, dtx, store } = stateOf(container);
+  const { heads, no, dtx, store, ledger } = stateOf(container);
   const object = heads.findObject(no, oid);
   if (!object) return;
   const { version } = object.log;
   store.umem.touch();
+  ledger.mark(object);
   collapse(object.log, CollapseMode.DISCARD, epr, NO_PUNCH, dtx.view(Intent.DISCARD));
   if (object.log.version !== version) heads.modified(object);
 }

@@ -9,8 +9,7 @@ export async function deleteObject(container: Container, oid: UnitOid): Promise<
   const object = container.heads.findObject(container.no, oid);
   if (!object) return false;
   container.holds.checkFree(object.no);
-  container.detach(object);
-  container.usage.hid();
+  container.detach({ object });
   await container.store.umem.durable();
   return true;
 }
@@ -24,10 +23,9 @@ export async function deleteKey(container: Container, { oid, flavours, dkey, ake
   if (!object) return false;
   container.holds.checkFree(object.no);
   const parent = heads.findDkey(object.no, dkey, flavours.dkey);
-  const key = parent && akey ? heads.findAkey(parent.no, akey, flavours.akey) : parent;
-  if (!key) return false;
-  container.detach(key);
-  container.usage.hid();
+  const child = parent && akey && heads.findAkey(parent.no, akey, flavours.akey);
+  if (!parent || (akey && !child)) return false;
+  container.detach({ object, dkey: parent, akey: child });
   await container.store.umem.durable();
   return true;
 }

@@ -30,6 +30,7 @@ export function markCorruption(container: Container, request: VosMarkCorruption)
     container.objectMade();
   }
   if (epoch > object.maxWrite) object.maxWrite = epoch;
+  container.ledger.mark(object);
   create(object, epoch);
   const marked: Head[] = [];
   if (!dkey) {

@@ -83,8 +83,10 @@ export class Punch {
     scope.checkConflict(TsLevel.OBJECT, this.writeBound(request));
     scope.apply(request.oid, undefined);
     if (scope.handle) scope.handle.mustCommitNow = true;
-    const object = this.touched(this.objectFor(request, target));
-    scope.log(object, true);
+    const object = this.objectFor(request, target);
+    // before `touched`: a punch above the object's last write is known to hide everything
+    scope.log({ object }, true);
+    this.touched(object);
     scope.wrote(object.no);
     this.container.changes.note(scope.epoch, object, undefined);
     this.countPunched(target);
@@ -99,9 +101,10 @@ export class Punch {
     this.check(request, 'dkey', target, object.state.exists);
     scope.checkConflict(TsLevel.DKEY, this.writeBound(request));
     scope.apply(request.oid, key);
-    const parent = this.touched(this.objectFor(request, object));
+    const parent = this.objectFor(request, object);
     const dkey = this.dkeyFor(request, parent, target, key);
-    scope.log(dkey, true);
+    scope.log({ object: parent, dkey }, true);
+    this.touched(parent);
     scope.wrote(parent.no, dkey.no);
     this.container.changes.note(scope.epoch, parent, dkey);
     this.countPunched(target);
@@ -146,18 +149,21 @@ export class Punch {
     akeys.forEach((akey, i) => {
       const { head: known, tsPlace } = targets[i] as Target;
       // an akey named twice was made by the first mention
-      const found = known ?? heads.findAkey(head.no, akey, flavours.akey);
+      const found = (known as AkeyHead | undefined) ?? heads.findAkey(head.no, akey, flavours.akey);
       const own = found ?? heads.newAkey(head.no, akey, flavours.akey);
+      const path = { object: parent, dkey: head, akey: own };
       if (!found) {
         scope.created(tsPlace, own);
         heads.modified(own);
+        container.meter.added(path);
       }
-      scope.log(own, true);
+      scope.log(path, true);
     });
     for (const target of targets) this.countPunched(target);
     // created at this very epoch: it stays, empty
     const { epoch, minor, identity } = scope;
-    if (becomesEmpty && head.log.mayWrite({ epoch, minor, isPunch: true, owner: identity })) scope.log(head, true);
+    if (becomesEmpty && head.log.mayWrite({ epoch, minor, isPunch: true, owner: identity }))
+      scope.log({ object: parent, dkey: head }, true);
   }
 
   private findObject({ oid }: VosPunch): Target {
@@ -190,6 +196,7 @@ export class Punch {
     const made = heads.newDkey(object.no, key, flavours.dkey);
     this.scope.created(tsPlace, made);
     heads.modified(made);
+    this.container.meter.added({ object, dkey: made });
     return made;
   }
 
@@ -256,7 +263,6 @@ export class Punch {
   private countPunched({ state }: Target): void {
     if (!mayExist(state)) return;
     this.container.superseded.punched(this.scope.epoch);
-    this.container.usage.hid();
   }
 
   private touched(object: ObjectHead): ObjectHead {

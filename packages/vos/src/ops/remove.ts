@@ -28,6 +28,6 @@ export function arrayRemove(container: Container, { oid, flavours, epr, dkey, ak
   const removals = extents.removeAll(head, recx.idx, hi, epr);
   for (const { epoch } of removals) container.changes.note(epoch, object, dkeyHead);
   if (removals.length > 0) heads.modified(head);
-  container.usage.invalidate();
+  container.ledger.mark(object);
   return umem.durable();
 }

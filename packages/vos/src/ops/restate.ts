@@ -5,7 +5,7 @@ import type { VosPastExtent, VosRestate } from '../contract/requests.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { Intent } from '../dtx/view.js';
 import { EMPTY, ownCopy } from '../layout/bytes.js';
-import type { AkeyHead, DkeyHead, ObjectHead } from '../layout/head.js';
+import type { AkeyPath } from '../layout/head.js';
 import type { VosUpdate } from '../types.js';
 import { MINOR_RESTATED } from '../value/extent/extent_ref.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
@@ -36,16 +36,16 @@ export async function restateArray(container: Container, request: VosRestate, ha
   scope.begin(handle.epoch, handle);
   const apply = (places: readonly Place[]): void => {
     container.checkOpen();
-    const { object, parent, head } = arrayOf(container, request);
+    const path = arrayOf(container, request);
+    const { object, dkey: parent, akey: head } = path;
     scope.apply(oid, dkey);
     let oldest: Epoch = handle.epoch;
     extents.forEach((extent, i) => {
       const place = places[i];
       const pieces = place && space.publish(place);
       const record = recordOf(extent, size, scope.owner, pieces);
-      store.extents.write(head, record);
-      const { epoch, minor, lo, hi } = record;
-      scope.record({ kind: 'extent', place: head, epoch, minor, lo, hi });
+      scope.write(path, record);
+      const { epoch } = record;
       if (epoch < oldest) oldest = epoch;
       // this shard may have had no part in the write of that epoch, and aggregation passes by what was not written to
       container.wrote(epoch);
@@ -76,10 +76,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
   await store.umem.durable();
 }
 
-function arrayOf(
-  container: Container,
-  { oid, flavours, dkey, akey, size, extents }: VosRestate,
-): { object: ObjectHead; parent: DkeyHead; head: AkeyHead } {
+function arrayOf(container: Container, { oid, flavours, dkey, akey, size, extents }: VosRestate): AkeyPath {
   const { heads, extents: stored } = container.store;
   const object = heads.findObject(container.no, oid);
   if (object && container.holds.isDiscarding(object.no)) throw new DaosError('UPDATE_AGAIN', 'the object is being discarded');
@@ -92,7 +89,7 @@ function arrayOf(
     const ref = { lo: recx.idx, hi: recx.idx + recx.nr - 1n, epoch, minor: MINOR_RESTATED };
     if (stored.find(head, ref)) throw new DaosError('EXIST', `an extent at record ${recx.idx} of epoch ${epoch} already exists`);
   }
-  return { object, parent: dkeyHead, head };
+  return { object, dkey: dkeyHead, akey: head };
 }
 
 function recordOf(

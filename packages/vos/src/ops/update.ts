@@ -5,13 +5,12 @@ import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { Intent } from '../dtx/view.js';
 import { EMPTY, headCopy } from '../layout/bytes.js';
-import type { AkeyHead, DkeyHead, Head, ObjectHead } from '../layout/head.js';
+import type { AkeyHead, AkeyPath, DkeyHead, Head, KeyPath, ObjectHead } from '../layout/head.js';
 import { LogState } from '../ilog/log_state.js';
 import type { PunchMark } from '../ilog/punch_mark.js';
 import type { Fill } from '../migrate/fills.js';
 import { TsLevel } from '../ts/ts_level.js';
 import type { IodChecksums, VosUpdate } from '../types.js';
-import { USAGE_PER_KEY_BYTES, usageShareOf } from '../usage/usage.js';
 import { chunkCount, recordsPerChunk } from '../value/chunks.js';
 import { EXTENT_RECORDS_MAX } from '../value/extents.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
@@ -239,32 +238,29 @@ export class Update {
     container.wrote(epoch);
     const object = this.object ?? this.made(heads.newObject(container.no, oid), this.objectTs);
     if (!this.object) container.objectMade(scope);
-    this.logCreation(object, this.objectExists);
+    this.logCreation({ object, dkey: undefined, akey: undefined }, this.objectExists, false);
     if (epoch > object.maxWrite) {
       object.maxWrite = epoch;
       heads.modified(object);
     }
     const dkey = this.dkey ?? this.made(heads.newDkey(object.no, request.dkey, flavours.dkey), this.dkeyTs);
-    this.logCreation(dkey, this.dkeyExists);
+    this.logCreation({ object, dkey, akey: undefined }, this.dkeyExists, !this.dkey);
     scope.wrote(object.no, dkey.no);
     container.changes.note(epoch, object, dkey, this.dkey !== undefined || object.log.count > 1 || request.iods.some(mayMerge));
     const nextPlace = places[Symbol.iterator]();
-    let usedBytes = this.dkeyExists ? 0 : USAGE_PER_KEY_BYTES + request.dkey.length;
     for (let i = 0; i < request.iods.length; i++) {
       const iod = request.iods[i] as ShardIod;
       const { head, state, exists, tsPlace } = this.akeys[i] as AkeyFound;
       const akey = head ?? this.made(heads.newAkey(dkey.no, iod.akey, flavours.akey), tsPlace);
-      this.logCreation(akey, exists);
+      const path = { object, dkey, akey };
+      this.logCreation(path, exists, !head);
       const sums = request.checksums?.[i];
       const value = request.values[i] ?? EMPTY;
-      usedBytes += value.length;
       if (exists) countSuperseded(container, akey, iod, epoch);
-      else usedBytes += USAGE_PER_KEY_BYTES + iod.akey.length;
-      if (iod.type === IodType.SINGLE) this.applySingle(iod, akey, value, sums, nextPlace);
-      else this.applyArray(iod, akey, state.punch, value, sums, nextPlace);
+      if (iod.type === IodType.SINGLE) this.applySingle(iod, path, value, sums, nextPlace);
+      else this.applyArray(iod, path, state.punch, value, sums, nextPlace);
       heads.modified(akey);
     }
-    container.usage.wrote(usedBytes * (object.usageShare ||= usageShareOf(oid.oid)));
     assert(nextPlace.next().done, 'all space that was reserved for an update is used');
     scope.succeed();
   }
@@ -283,9 +279,10 @@ export class Update {
     head.log.decide({ epoch, minor, isPunch: false, owner: identity, lo });
   }
 
-  private logCreation(head: Head, exists: boolean): void {
+  private logCreation(path: KeyPath, exists: boolean, isNew: boolean): void {
+    if (isNew) this.container.meter.added(path);
     const lo = this.creationFrom(exists);
-    if (lo !== undefined) this.scope.log(head, false, lo);
+    if (lo !== undefined) this.scope.log(path, false, lo);
   }
 
   private made<H extends Head>(head: H, tsPlace: number): H {
@@ -293,36 +290,35 @@ export class Update {
     return head;
   }
 
-  private applySingle(iod: ShardIod, akey: AkeyHead, value: Uint8Array, sums: IodChecksums | undefined, places: Iterator<Place>): void {
+  private applySingle(iod: ShardIod, path: AkeyPath, value: Uint8Array, sums: IodChecksums | undefined, places: Iterator<Place>): void {
     const { scope } = this;
     const { epoch, minor, owner } = scope;
-    akey.kind = IodType.SINGLE;
+    path.akey.kind = IodType.SINGLE;
     const pieces = iod.size === 0 ? undefined : this.publishNext(places);
     const data = iod.size === 0 || pieces ? EMPTY : headCopy(value);
     const stored = iod.size === 0 || !sums ? undefined : { ...sums, bytes: headCopy(sums.bytes) };
     const record = new ValueRecord(epoch, minor, iod.size, 0n, 0n, false, pieces?.[0]?.block ?? -1, stored, data);
     const { wholeSize } = iod;
-    this.container.store.singles.write(akey, ownedBy(wholeSize === undefined ? record : record.with({ wholeSize }), owner, pieces));
-    if (owner !== 0) scope.record({ kind: 'single', place: akey, epoch, minor, lo: 0n, hi: 0n });
+    scope.write(path, ownedBy(wholeSize === undefined ? record : record.with({ wholeSize }), owner, pieces));
   }
 
   private applyArray(
     iod: Iod,
-    akey: AkeyHead,
+    path: AkeyPath,
     punch: PunchMark,
     value: Uint8Array,
     sums: IodChecksums | undefined,
     places: Iterator<Place>,
   ): void {
     const { epoch, minor, owner } = this.scope;
-    akey.kind = IodType.ARRAY;
+    path.akey.kind = IodType.ARRAY;
     let at = 0;
     let sumsAt = 0;
     for (const { idx, nr } of iod.recxs) {
       if (nr === 0n) continue;
       const hi = idx + nr - 1n;
       if (iod.size === 0) {
-        this.punchExtent(akey, punch, idx, hi);
+        this.punchExtent(path, punch, idx, hi);
         continue;
       }
       const bytes = Number(nr) * iod.size;
@@ -336,25 +332,19 @@ export class Update {
         sumsAt += length;
       }
       const record = new ValueRecord(epoch, minor, iod.size, idx, hi, true, pieces?.[0]?.block ?? -1, stored, data);
-      this.writeExtent(akey, ownedBy(record, owner, pieces));
+      this.scope.write(path, ownedBy(record, owner, pieces));
     }
   }
 
-  private punchExtent(akey: AkeyHead, punch: PunchMark, lo: bigint, hi: bigint): void {
+  private punchExtent(path: AkeyPath, punch: PunchMark, lo: bigint, hi: bigint): void {
     const { epoch, minor, owner, view } = this.scope;
     const { extents } = this.container.store;
-    if (hi - lo < EXTENT_RECORDS_MAX) return this.writeExtent(akey, ValueRecord.hole(epoch, minor, lo, hi, owner));
+    if (hi - lo < EXTENT_RECORDS_MAX) return this.scope.write(path, ValueRecord.hole(epoch, minor, lo, hi, owner));
     if (this.fill?.isDeferring) this.fill.defer(epoch);
     // too wide for one record: only what is there is covered
-    for (const piece of extents.visible(akey, lo, hi, epoch, punch, view)) {
-      if (!piece.record.isHole) this.writeExtent(akey, ValueRecord.hole(epoch, minor, piece.lo, piece.hi, owner));
+    for (const piece of extents.visible(path.akey, lo, hi, epoch, punch, view)) {
+      if (!piece.record.isHole) this.scope.write(path, ValueRecord.hole(epoch, minor, piece.lo, piece.hi, owner));
     }
-  }
-
-  private writeExtent(akey: AkeyHead, record: ValueRecord): void {
-    this.container.store.extents.write(akey, record);
-    const { lo, hi, epoch, minor } = record;
-    if (record.owner !== 0) this.scope.record({ kind: 'extent', place: akey, epoch, minor, lo, hi });
   }
 
   private publishNext(places: Iterator<Place>): readonly DataPiece[] | undefined {

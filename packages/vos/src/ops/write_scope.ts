@@ -8,7 +8,7 @@ import { Intent, type DtxView } from '../dtx/view.js';
 import { LogAction } from '../ilog/incarnation_log.js';
 import { MINOR_MAX, MINOR_REPLAY } from '../ilog/punch_mark.js';
 import type { FreshWrites } from '../fresh_writes.js';
-import type { Head, ObjectHead } from '../layout/head.js';
+import { lastOf, type AkeyPath, type Head, type KeyPath, type ObjectHead } from '../layout/head.js';
 import type { Heads } from '../layout/heads.js';
 import type { DtxId } from '../dtx/dtx_id.js';
 import type { Store } from '../store.js';
@@ -16,12 +16,15 @@ import type { ObjectPart } from '../contract/requests.js';
 import type { NewerSearch } from './newer_search.js';
 import type { TimestampSet } from '../ts/timestamp_set.js';
 import { TsLevel, tsKeyHash } from '../ts/ts_level.js';
+import type { Meter } from '../usage/meter.js';
+import type { ValueRecord } from '../value/value_record.js';
 
 /** What a modification needs to know of its container. */
 export interface WriteTarget {
   readonly no: number;
   readonly dtx: DtxTable;
   readonly heads: Heads;
+  readonly meter: Meter;
   readonly store: Pick<Store, 'umem'>;
   readonly newer: Pick<NewerSearch, 'check'>;
   readonly fresh: Pick<FreshWrites, 'wrote'>;
@@ -163,17 +166,27 @@ export class WriteScope {
   }
 
   /** Logs a punch, or a creation unless there is one from epoch `lo` on. True when that changed the log. */
-  log(head: Head, isPunch: boolean, lo = this.epoch): boolean {
+  log(path: KeyPath, isPunch: boolean, lo = this.epoch): boolean {
     const { epoch, minor, owner } = this;
-    const action = head.log.write({ epoch, minor, isPunch, owner, lo });
+    const { meter } = this.target;
+    const head = lastOf(path);
+    const write = (): LogAction => head.log.write({ epoch, minor, isPunch, owner, lo });
+    const action = isPunch ? meter.punch(path, epoch, write) : meter.creation(path, write);
     if (action === LogAction.NONE) return false;
-    if (owner !== 0 && action === LogAction.INSERT) this.record({ kind: 'log', place: head, epoch, minor, lo: 0n, hi: 0n });
+    if (owner !== 0 && action === LogAction.INSERT) this.record({ kind: 'log', place: head, path, epoch, minor, lo: 0n, hi: 0n });
     this.target.heads.modified(head);
     this.target.historyCost.passed(head.log.count, true);
     return true;
   }
 
-  record(record: DtxRecord): void {
+  /** Stores a value. The caller marks its akey modified. */
+  write(path: AkeyPath, value: ValueRecord): void {
+    this.target.meter.write(path, value);
+    const { isExtent, epoch, minor, lo, hi } = value;
+    if (this.owner !== 0) this.record({ kind: isExtent ? 'extent' : 'single', place: path.akey, path, epoch, minor, lo, hi });
+  }
+
+  private record(record: DtxRecord): void {
     if (this.owner !== 0) this.target.dtx.record(this.owner, record);
   }
 

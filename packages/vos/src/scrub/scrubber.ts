@@ -173,14 +173,19 @@ export class Scrubber {
 
   private async index(): Promise<void> {
     for await (const _slice of this.options.source.verifyIndex?.() ?? []) {
-      if (!(await this.pace(undefined, () => (this.settings.mode === ScrubMode.LAZY ? this.lazyWaitMs() : 0)))) return;
+      if (!(await this.paceIndex(undefined))) return;
     }
+  }
+
+  private paceIndex(container: ScrubContainer | undefined): Promise<boolean> {
+    return this.pace(container, () => (this.settings.mode === ScrubMode.LAZY ? this.lazyWaitMs() : 0));
   }
 
   private async container(uuid: Uuid): Promise<void> {
     const container = await this.options.source.openContainer(uuid);
     if (!container) return;
     try {
+      await container.verifyUsage?.(() => this.paceIndex(container));
       if (container.checksumType === 0) return;
       for await (const object of container.objects()) {
         if (!this.goesOn(container)) return;

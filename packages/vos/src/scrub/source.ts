@@ -53,6 +53,8 @@ export interface ScrubContainer {
   /** All versions of the values of one dkey. */
   valuesAt?(place: ScrubPlace): AsyncIterable<ScrubValue>;
   /** Gives the reference back. */
+  /** Verifies the container's stored use. `goesOn` is awaited between slices; false ends the work. */
+  verifyUsage?(goesOn: () => Promise<boolean>): Promise<void>;
   close(): void;
 }
 

@@ -17,15 +17,11 @@ export function countSuperseded(container: Container, akey: AkeyHead, iod: Iod, 
     if (idx > bounds.hi || idx + nr <= bounds.lo) continue;
     const bytes = Number(minOf(idx + nr - 1n, bounds.hi) - maxOf(idx, bounds.lo) + 1n) * akey.recordSize;
     if (iod.size > 0) countOverwritten(container, bytes, epoch);
-    else {
-      container.superseded.punched(epoch, bytes);
-      container.usage.hid(bytes);
-    }
+    else container.superseded.punched(epoch, bytes);
   }
 }
 
-function countOverwritten({ superseded, usage, store }: Container, bytes: number, epoch: Epoch): void {
-  usage.hid(bytes);
+function countOverwritten({ superseded, store }: Container, bytes: number, epoch: Epoch): void {
   const isInFile = store.data.takes(bytes);
   superseded.overwritten('scm', SPACE_PER_VALUE_BYTES + (isInFile ? 0 : bytes), epoch);
   if (isInFile) superseded.overwritten('nvme', bytes, epoch);

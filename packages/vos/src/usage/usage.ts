@@ -1,77 +1,116 @@
-import { GROUP_SIZE_MAX, objectClassById, objectIdClassId, type ObjectId } from '@daos/common';
+import { DaosError, type Epoch } from '@daos/common';
 
-/** What a dkey or akey is charged beyond its own bytes: about its row in the index. */
-export const USAGE_PER_KEY_BYTES = 128;
+import { getU48, setU48, viewOf } from '../layout/bytes.js';
+import { IndexKey } from '../layout/index_key.js';
+import { Space } from '../layout/spaces.js';
+import type { Umem } from '../umem/umem.js';
+import { Backlog } from './backlog.js';
+import type { Tally } from './charges.js';
 
-/** What is known of the bytes that a container shard uses; see `Usage`. */
+/** The space that a container takes on one shard, without redundancy. */
 export interface VosUsage {
-  /** False after the shard was opened, until the first count. The bounds then cover only what was written since. */
+  /** Of the current keys and values. */
+  readonly usedBytes: number;
+  /** Of the other versions: those in snapshots, and those that await aggregation. */
+  readonly retainedBytes: number;
+  /** False until a container of an earlier release has been counted once. The figures are too low meanwhile. */
   readonly isCounted: boolean;
-  readonly lowBytes: number;
-  readonly highBytes: number;
-  /** All that was written since the shard was opened. */
+  /** False while `settleUsage` has work. */
+  readonly isExact: boolean;
+  /** The sum of all increases of `usedBytes` since the shard was opened. */
   readonly writtenBytes: number;
+  /** What was overwritten or punched above an epoch since the shard was opened, with redundancy. */
+  supersededBytes(above: Epoch): number;
+  /** @deprecated Use `usedBytes`. */
+  readonly lowBytes: number;
+  /** @deprecated Use `usedBytes`. */
+  readonly highBytes: number;
 }
 
-/**
- * Bounds of the bytes of a container shard's current keys and values. Versions that are overwritten or punched do not count, whether a
- * snapshot keeps them or not. Nothing is stored.
- *
- * An update raises both bounds. What an overwrite or a punch hides is not looked up, so it only lowers the low bound. A count of all
- * visible values (`countUsage`) brings them together again.
- */
-export class Usage implements VosUsage {
-  highBytes = 0;
-  writtenBytes = 0;
-  /** At most this much of `highBytes` is no longer visible. */
-  private hiddenBytes = 0;
-  /** The same for each count that is under way. */
-  private readonly counts = new Set<{ hiddenBytes: number }>();
+/** Stored as: used f64 | stored f64 | marked objects u48 | flags u8. */
+const ROW_BYTES = 23;
+const COUNTED = 1;
+const TRUSTED = 2;
 
-  constructor(public isCounted: boolean) {}
+/** A container's USAGE row. It stays in memory while the shard is open; `Ledger` changes it. */
+export class Usage implements VosUsage {
+  /** The sum of the shares of all objects' tallies. */
+  readonly total: Tally = { usedBytes: 0, storedBytes: 0 };
+  readonly backlog = new Backlog();
+  /** Objects that have to be counted again. */
+  markedCount = 0;
+  isCounted = false;
+  /** False: all objects have to be counted again. */
+  isTrusted = false;
+  writtenBytes = 0;
+  private readonly key: IndexKey;
+  private readonly row = new Uint8Array(ROW_BYTES);
+  private readonly view = viewOf(this.row);
+
+  constructor(
+    private readonly umem: Umem,
+    containerNo: number,
+    /** Every release that opens this shard's layout keeps the row current. Otherwise it is not trusted after an open. */
+    private readonly isAlwaysKept: boolean,
+  ) {
+    this.key = usageKey(containerNo);
+  }
+
+  get usedBytes(): number {
+    return Math.max(0, this.total.usedBytes);
+  }
+
+  get retainedBytes(): number {
+    return Math.max(0, this.total.storedBytes - this.total.usedBytes);
+  }
+
+  get isExact(): boolean {
+    return this.isTrusted && this.markedCount === 0;
+  }
 
   get lowBytes(): number {
-    return Math.max(0, this.highBytes - this.hiddenBytes);
+    return this.usedBytes;
   }
 
-  wrote(bytes: number): void {
-    this.highBytes += bytes;
-    this.writtenBytes += bytes;
+  get highBytes(): number {
+    return this.usedBytes;
   }
 
-  /** Without `bytesMax`: any amount. */
-  hid(bytesMax = Infinity): void {
-    this.hiddenBytes += bytesMax;
-    if (this.counts.size > 0) for (const count of this.counts) count.hiddenBytes += bytesMax;
+  supersededBytes(above: Epoch): number {
+    return this.backlog.bytesAbove(above);
   }
 
-  /** A rebuild has copied data here, or a transaction was rolled back. The next count tells what that has made visible. */
-  invalidate(): void {
-    // a high bound of 0 would look exact
-    this.highBytes++;
-    this.hid();
+  /** For a new container. */
+  create(): this {
+    this.isCounted = this.isTrusted = true;
+    this.save();
+    return this;
   }
 
-  /** Adopts the result of a scan. It may or may not have seen what was modified while it ran. */
-  async count(scan: () => Promise<number>): Promise<number> {
-    const [meanwhile, writtenBefore] = [{ hiddenBytes: 0 }, this.writtenBytes];
-    this.counts.add(meanwhile);
-    try {
-      const bytes = await scan();
-      const written = this.writtenBytes - writtenBefore;
-      this.highBytes = bytes + written;
-      this.hiddenBytes = meanwhile.hiddenBytes + written;
-      this.isCounted = true;
-      return bytes;
-    } finally {
-      this.counts.delete(meanwhile);
-    }
+  load(): this {
+    const row = this.umem.get(this.key);
+    if (!row) return this;
+    if (row.length !== ROW_BYTES) throw new DaosError('DF_INVAL', 'the row with the use of a container is damaged');
+    const view = viewOf(row);
+    this.total.usedBytes = view.getFloat64(0);
+    this.total.storedBytes = view.getFloat64(8);
+    this.markedCount = getU48(view, 16);
+    this.isCounted = (view.getUint8(22) & COUNTED) !== 0;
+    this.isTrusted = (view.getUint8(22) & TRUSTED) !== 0;
+    return this;
+  }
+
+  save(): void {
+    const { view, total } = this;
+    view.setFloat64(0, total.usedBytes);
+    view.setFloat64(8, total.storedBytes);
+    setU48(view, 16, this.markedCount);
+    view.setUint8(22, (this.isCounted ? COUNTED : 0) | (this.isTrusted && this.isAlwaysKept ? TRUSTED : 0));
+    this.umem.put(this.key, this.row);
   }
 }
 
-/** The part of an object's bytes that one shard is charged, so that replicas and parity add nothing to the sum over all shards. */
-export function usageShareOf(oid: ObjectId): number {
-  const found = objectClassById(objectIdClassId(oid));
-  if (!found || found.groupSize === GROUP_SIZE_MAX) return 1;
-  return (found.kind === 'ec' ? found.dataCells : 1) / found.groupSize;
+/** The key of a container's row, and the prefix of its marks. */
+export function usageKey(containerNo: number): IndexKey {
+  return new IndexKey().space(Space.USAGE).u48(containerNo);
 }

@@ -4,6 +4,7 @@ import type { AkeyHead } from '../layout/head.js';
 import type { PunchMark } from '../ilog/punch_mark.js';
 import type { Drains } from '../umem/drain.js';
 import type { Umem } from '../umem/umem.js';
+import { recordCharge } from '../usage/charges.js';
 import type { DataStore } from './data_store.js';
 import { EmbeddedExtents } from './extent/embedded_extents.js';
 import {
@@ -51,6 +52,8 @@ export interface ExtentWindow extends IndexRange {
  * modified. A record is named by its exact extent, epoch and minor epoch.
  */
 export class Extents {
+  /** A running balance of the records that were added and removed, for `Meter`. */
+  chargedBytes = 0;
   private readonly spilled: SpilledExtents;
   private readonly upkeep: ExtentUpkeep;
   private readonly watches = new ExtentWatches();
@@ -155,7 +158,7 @@ export class Extents {
     if (!record) return false;
     this.watches.deleted(head, ref);
     this.upgrade(head);
-    this.data.free(record);
+    this.free(record);
     const isLast = head.isSpilled ? this.spilled.remove(head, ref) : EmbeddedExtents.remove(head, ref);
     if (isLast) resetHead(head);
     return true;
@@ -167,7 +170,7 @@ export class Extents {
     const record = this.spilled.history.get(head.no, ref);
     if (!record) return false;
     this.watches.changed(head, ref);
-    this.data.free(record);
+    this.free(record);
     this.spilled.history.remove(head.no, ref);
     return true;
   }
@@ -190,8 +193,11 @@ export class Extents {
    * may be a removal, or not committed.
    */
   merge(head: AkeyHead, merged: readonly ValueRecord[], sources: readonly ValueRecord[]): void {
-    for (const source of sources) this.data.free(source);
-    for (const record of merged) this.watches.changed(head, record);
+    for (const source of sources) this.free(source);
+    for (const record of merged) {
+      this.watches.changed(head, record);
+      this.chargedBytes += recordCharge(record);
+    }
     if (head.isSpilled) {
       this.spilled.merge(head, merged, sources);
       return;
@@ -245,7 +251,13 @@ export class Extents {
     return this.upkeep.upgrade(head);
   }
 
+  private free(record: ValueRecord): void {
+    this.chargedBytes -= recordCharge(record);
+    this.data.free(record);
+  }
+
   private add(head: AkeyHead, record: ValueRecord): number {
+    this.chargedBytes += recordCharge(record);
     this.watches.changed(head, record);
     this.upgrade(head);
     if (record.epoch <= head.maxEpoch) {
@@ -261,7 +273,7 @@ export class Extents {
   }
 
   private replace(head: AkeyHead, present: ValueRecord, record: ValueRecord): number {
-    this.data.free(present);
+    this.free(present);
     if (!record.isHole) head.recordSize = record.size;
     if (head.isSpilled) this.spilled.replace(head, record);
     else EmbeddedExtents.replace(head, record);

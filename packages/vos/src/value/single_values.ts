@@ -5,6 +5,7 @@ import type { PunchMark } from '../ilog/punch_mark.js';
 import { IndexKey } from '../layout/index_key.js';
 import { SINGLE_CLASS, Space } from '../layout/spaces.js';
 import type { Umem } from '../umem/umem.js';
+import { recordCharge } from '../usage/charges.js';
 import type { DataStore } from './data_store.js';
 import { ValueRecord } from './value_record.js';
 import type { ValueViewer } from './visibility.js';
@@ -27,6 +28,8 @@ export interface SingleLook {
  * newest was taken out.
  */
 export class SingleValues {
+  /** A running balance of the records that were added and removed, for `Meter`. */
+  chargedBytes = 0;
   private readonly key = new IndexKey();
   private readonly end = new IndexKey();
 
@@ -54,6 +57,7 @@ export class SingleValues {
    */
   write(head: AkeyHead, record: ValueRecord): boolean {
     const newest = head.values[0];
+    this.chargedBytes += recordCharge(record);
     if (record.epoch > head.maxEpoch) head.maxEpoch = record.epoch;
     if (newest !== undefined && record.epoch < newest.epoch) {
       this.replaceApart(head, record);
@@ -173,14 +177,19 @@ export class SingleValues {
   private removeApart(head: AkeyHead, epoch: Epoch): boolean {
     const present = this.stored(head, epoch);
     if (!present) return false;
-    this.data.free(present);
+    this.free(present);
     this.umem.remove(this.place(this.key, head, epoch));
     return true;
   }
 
+  private free(record: ValueRecord): void {
+    this.chargedBytes -= recordCharge(record);
+    this.data.free(record);
+  }
+
   private drop(head: AkeyHead, record: ValueRecord): void {
     if (record.isApart) this.removeApart(head, record.epoch);
-    else this.data.free(record);
+    else this.free(record);
   }
 
   private findOlder(head: AkeyHead, look: SingleLook): ValueRecord | undefined {

@@ -195,6 +195,8 @@ class CrashProgram implements World {
     this.container = this.shard.pool.containerOpen(CONTAINER);
     const before = program.context.history.unacknowledged.length;
     const kept = await program.restarted();
+    // a count asserts that it finds the stored use
+    await this.container.countUsage();
     coverage.changesKept += kept;
     coverage.changesLost += before - kept;
     coverage.checkpoints += this.shard.checkpoints;

@@ -280,6 +280,40 @@ describe('the change log (layout 6)', () => {
   });
 });
 
+describe('the use of a stored container', () => {
+  async function opened<T>(dir: string, work: (container: VosContainer) => Promise<T>): Promise<T> {
+    const pool = await poolOpen({ dir, uuid: POOL });
+    return work(pool.containerOpen(CONTAINER)).finally(() => pool.close());
+  }
+
+  it('is counted beside writes in layout 5, and trusted after a restart once the layout is upgraded', async () => {
+    const dir = await unpack('layout-5');
+    const usedBytes = Array.from({ length: 599 }, (_, n) => 2 * `dkey ${n + 1}`.length + 266).reduce((a, b) => a + b);
+    await opened(dir, async (container) => {
+      await new TestObject(container).punch(1000n, bytes('dkey 0'));
+      expect(container.usage.isCounted).toBe(false);
+      await container.settleUsage();
+    });
+    await vosPoolUpgradeLayout(dir);
+    for (const isExact of [false, true]) {
+      await opened(dir, async (container) => {
+        expect(container.usage).toMatchObject({ usedBytes, retainedBytes: 278, isCounted: true, isExact });
+        await container.settleUsage();
+      });
+    }
+  });
+
+  it('is read from the rows of 0.3.0, with an object that is marked for a count', async () => {
+    await opened(await unpack('usage'), async (container) => {
+      expect(container.usage).toMatchObject({ usedBytes: 526, retainedBytes: 67, isCounted: true, isExact: false });
+      await new TestObject(container).punch(9n);
+      expect(container.usage.usedBytes).toBe(263);
+      await container.settleUsage();
+      expect([container.usage.isExact, container.usage.usedBytes, await container.countUsage()]).toEqual([true, 261, 261]);
+    });
+  });
+});
+
 describe('a stored shard with updates that were prepared and not made (format 2 of open transactions)', () => {
   it.each([2, 6])('has them in layout %d, and they are committed or taken back', async (layout) => {
     const dir = await unpack('staged');

@@ -153,19 +153,33 @@ export class PoolAggregator {
 
   /** For a writer that found a tier full: true when space is about to be freed there. Aggregation then runs as under space pressure. */
   reclaimFor(tier: VosTier): boolean {
-    if (this.host.vos.hastenRelease(tier)) return true;
-    if (this.host.reclaim() === 'disabled' || !this.hasReclaimable(tier)) return false;
+    return this.host.vos.hastenRelease(tier) || this.hasten(tier, () => true);
+  }
+
+  /** The same for a writer that waits for the old versions of its own container. */
+  reclaimOf(container: Uuid): boolean {
+    return TIERS.some((tier) => this.hasten(tier, (uuid) => uuid === container));
+  }
+
+  /** Up to which epoch a container's overwritten values are gone, but for those in snapshots. */
+  reclaimedTo(container: Uuid): Epoch {
+    const hae = this.host.vos.containersChanged().find(({ uuid }) => uuid === container)?.hae ?? this.host.now();
+    return [this.valuesDone(container), this.resting.passedTo(container)].reduce((a, b) => (a > b ? a : b), hae);
+  }
+
+  private hasten(tier: VosTier, isMeant: (container: Uuid) => boolean): boolean {
+    if (this.host.reclaim() === 'disabled' || !this.hasReclaimable(tier, isMeant)) return false;
     if (!this.isShort()) this.host.turns.wakeup();
     this.wantedUntilMs = performance.now() + WANTED_MS;
     return true;
   }
 
-  private hasReclaimable(tier: VosTier): boolean {
+  private hasReclaimable(tier: VosTier, isMeant: (container: Uuid) => boolean): boolean {
     const { vos } = this.host;
     // a hold on everything lasts only until a rebuild has chosen its epoch
     const isHeld = this.holds.epoch > 0n && !this.holds.isAll;
-    const canRun = (uuid: Uuid): boolean => !this.transformed.has(uuid) && !this.resting.hasFailed(uuid);
-    const isJoining = [...this.passes.values()].some(({ lostSnapshot }) => lostSnapshot);
+    const canRun = (uuid: Uuid): boolean => isMeant(uuid) && !this.transformed.has(uuid) && !this.resting.hasFailed(uuid);
+    const isJoining = [...this.passes].some(([uuid, { lostSnapshot }]) => lostSnapshot && isMeant(uuid));
     if (!isHeld && (isJoining || [...this.notified].some((uuid) => canRun(uuid) && this.awaitsFullScan(uuid)))) return true;
     return vos.containersChanged().some(({ uuid, hae }) => {
       const superseded = vos.supersededEpoch(uuid, tier);

@@ -100,6 +100,15 @@ export class TargetAggregation {
     return this.pools.get(pool)?.reclaimFor(tier) ?? false;
   }
 
+  /** See `PoolAggregator.reclaimOf`. */
+  reclaimOf(pool: Uuid, container: Uuid): boolean {
+    return this.pools.get(pool)?.reclaimOf(container) ?? false;
+  }
+
+  reclaimedTo(pool: Uuid, container: Uuid): Epoch {
+    return this.pools.get(pool)?.reclaimedTo(container) ?? 0n;
+  }
+
   /** Resolves when nothing of the pool is aggregated here any more. The end of the pool's shard ends it, too. */
   async hold(pool: Uuid): Promise<AggregationHold | undefined> {
     return this.pools.get(pool)?.hold();

@@ -1,5 +1,6 @@
 import type { Acl } from '@daos/common';
 import { ContCapability, ContProp, DaosError, aceParse, aclPrincipalParse, type PropertyEntry, type Uuid } from '@daos/common';
+import { isQuotaProperty } from '@daos/common/internal';
 import { failPoint } from '@daos/engine';
 import { FailId } from '@daos/gurt';
 import { attrsDel, attrsGet, attrsList, attrsSet, decodeUuid, encodeUuid, type Attr, type OpId } from '@daos/pool/ds';
@@ -11,6 +12,7 @@ import { contAcl, contAclStore, contLabel, contNumber, contPropsCheckSet, contPr
 import type { ContService } from '../cont_service.js';
 import { PATH_CUUIDS, contUserPath, labelKey } from '../layout.js';
 import { contQuota } from '../quota/cont_quotas.js';
+import { hasLimits } from '../quota/reports.js';
 import { contCheckMayBeHealthy, contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
 import { change, checkWrites, denied, openHandle, readData, type HandleRef } from './open_handle.js';
 
@@ -52,7 +54,7 @@ export async function contUsage(service: ContService, ref: HandleRef, needsQuota
     openHandle(service, tx, ref);
     return contQuota(tx, ref.container);
   });
-  if (needsQuota && quota.quotaBytes === 0) return { usedBytes: 0, quotaBytes: 0, isComplete: true };
+  if (needsQuota && !hasLimits(quota)) return { usedBytes: 0, retainedBytes: 0, quotaBytes: 0, totalQuotaBytes: 0, isComplete: true };
   return service.quotas.query(quota, UsageEffort.FRESH);
 }
 
@@ -97,7 +99,7 @@ async function tellTargets(service: ContService, container: Uuid, props: readonl
 }
 
 function hasQuota(props: readonly PropertyEntry[]): boolean {
-  return props.some(({ number }) => number === ContProp.QUOTA);
+  return props.some(({ number }) => isQuotaProperty(number));
 }
 
 /** Merges entries into the ACL. DER_INVAL for a bad one. */

@@ -10,6 +10,8 @@ import { ContOpenFlag, GRANT_HAS_QUOTA, type ContChecksum, type ContInfo } from 
 import { contAcl, contChecksum, contNumber, contOwner } from '../cont_props.js';
 import type { ContGrant, ContService } from '../cont_service.js';
 import { ContKey, PATH_CONT_HANDLES, contHandlesPath } from '../layout.js';
+import { contQuota } from '../quota/cont_quotas.js';
+import { hasLimits } from '../quota/reports.js';
 import { findHandle, handleEncode, handlesOf, type ContHandleRecord, type StoredHandle } from '../records.js';
 import { contCheckRedundancy, contIsUnclean } from '../redundancy.js';
 
@@ -87,7 +89,7 @@ export function contGrant(service: ContService, tx: RdbTx, handle: Uuid, record:
     pool: service.pool.uuid,
     container,
     handle,
-    capas: contNumber(tx, container, ContProp.QUOTA) === 0n ? capas : capas | GRANT_HAS_QUOTA,
+    capas: hasLimits(contQuota(tx, container)) ? capas | GRANT_HAS_QUOTA : capas,
     checksum: contChecksum(tx, container),
     isUnclean: contIsUnclean(tx, service.pool.map, container),
     isForced: (flags & FORCE) !== 0,

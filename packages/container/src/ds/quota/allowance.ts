@@ -1,17 +1,17 @@
-import { DaosError, type Uuid } from '@daos/common';
-import { SpaceGrants, type VosUsage } from '@daos/vos';
+import { DaosError, type ObjectId, type Uuid } from '@daos/common';
+import { SpaceGrants, type EcStripe, type VosUsage } from '@daos/vos';
 
-import { QuotaVerdict } from '../../types.js';
-import type { QuotaState } from './bounds.js';
+import { stripeOf } from '../aggregate/stripe_of.js';
+import type { ReclaimLag } from './reclaim_lag.js';
+import { freeOfQuota, freeOfTotalQuota, hasLimits, type Figures, type Limits, type QuotaState } from './reports.js';
+import { Slice, type Spent } from './slice.js';
 import { waitAtMost } from './wait_at_most.js';
 
-/** The slices of all targets together are at most this part of the quota, and so are half of the grants to clients. */
-const SLICES_SHARE = 1 / 40;
-const SLICE_BYTES_MIN = 512 * 1024;
 /** What essential modifications may write on a target beyond the quota: a directory's new times, a link count, a file lock. */
 const RESERVE_BYTES = 1024 * 1024;
 const ESSENTIAL_BYTES_MAX = 16 * 1024;
-const ESSENTIAL_KEYS_BYTES = 256;
+/** What a modification takes beyond its values. */
+const KEYS_BYTES = 256;
 /** Well below the time for which a leader waits for a participant. */
 const WAIT_MS = 3000;
 
@@ -22,14 +22,17 @@ export interface QuotaCharge {
   readonly isEssential: boolean;
   /** Its client has acknowledged it under a grant of space. */
   readonly isGranted: boolean;
+  /** False when it only replaces current values. It is asked only when the quota would hold the modification up. */
+  addsUse?(stripeOf: (oid: ObjectId) => EcStripe | undefined): boolean;
+  /** Its client has the time for another attempt. */
+  canWait?(): boolean;
 }
 
 export interface AllowanceHost {
-  readonly usage: Pick<VosUsage, 'writtenBytes'>;
+  readonly usage: Pick<VosUsage, 'writtenBytes' | 'usedBytes' | 'retainedBytes'>;
+  readonly lag: Pick<ReclaimLag, 'isBehind'>;
   /** Asks the service, which measures the container after it has received the request. */
   fetchState(): Promise<QuotaState>;
-  /** The exact use on this target; undefined while that takes longer. */
-  count(): Promise<number | undefined>;
 }
 
 /**
@@ -39,24 +42,26 @@ export interface AllowanceHost {
  *
  * A slice is measured from the moment of the request. After the last request that finds the container below its quota, each target
  * therefore admits one slice at most, and has one more on its way to the index. Grants of space to clients come on top.
+ *
+ * `quota` and `total_quota` have a slice each. A modification that adds no use needs only the second.
  */
-export class Allowance {
-  /** As the service has reported it last; 0 for none; undefined when it has to be asked. */
-  private quotaBytes: number | undefined = 0;
-  private refused: QuotaState | undefined;
-  private admittedBytes = 0;
-  /** Both counters end a slice: admitted bytes lack the keys, and written ones lack what is on its way. */
-  private slice = { bytes: 0, admittedEnd: 0, writtenEnd: 0 };
-  private grantableBytes = 0;
+export class Allowance implements Spent {
+  admittedBytes = 0;
+  /** As the service has reported them last; undefined when it has to be asked. */
+  private limits: Limits | undefined = { quotaBytes: 0, totalQuotaBytes: 0 };
+  /** The reply to the last request, if it got one. */
+  private state: QuotaState | undefined;
+  private ofQuota = new Slice(0, Infinity, 1);
+  private ofTotal = this.ofQuota;
   private readonly grants = new SpaceGrants();
   /** What clients may still send under their grants. */
   private promisedBytes = 0;
   private reserveBytes = RESERVE_BYTES;
-  /** The lowest use here that was counted since the container is full. */
-  private leastUsedBytes = Infinity;
+  /** The lowest figures here at a refill of the reserve since the container is full. */
+  private least = { usedBytes: Infinity, totalBytes: Infinity };
   private renewing: Promise<void> | undefined;
-  /** The last notification that differed from `quotaBytes`. */
-  private change: { readonly quotaBytes: number | undefined } | undefined;
+  /** The last notification that differed from `limits`. */
+  private change: { readonly limits: Limits | undefined } | undefined;
 
   constructor(
     private readonly container: Uuid,
@@ -65,50 +70,71 @@ export class Allowance {
 
   /** Writes need `prepare` and `refusal` only while this is true. */
   get isLimited(): boolean {
-    return this.quotaBytes !== 0;
+    return this.hasLimits || this.host.lag.isBehind;
   }
 
-  /** Notifications may be reordered, so a quota that differs only makes the next write ask. Without an argument: there is some quota. */
-  notified(quotaBytes?: number): void {
-    if (quotaBytes === undefined ? this.isLimited : quotaBytes === this.quotaBytes) return;
-    this.change = { quotaBytes };
-    this.quotaBytes = undefined;
-    this.refused = undefined;
-    this.slice = { bytes: 0, admittedEnd: 0, writtenEnd: 0 };
-    this.grantableBytes = 0;
+  get writtenBytes(): number {
+    return this.host.usage.writtenBytes;
+  }
+
+  /** Notifications may be reordered, so limits that differ only make the next write ask. Without an argument: there is some limit. */
+  notified(quotaBytes?: number, totalQuotaBytes = 0): void {
+    const limits = quotaBytes === undefined ? undefined : { quotaBytes, totalQuotaBytes };
+    if (limits ? areSame(limits, this.limits) : this.hasLimits) return;
+    this.change = { limits };
+    this.limits = this.state = undefined;
+    this.ofQuota = this.ofTotal = new Slice(0, 0, 1);
+  }
+
+  /** Other targets are filling the container, so a slice that is not spent yet shrinks. */
+  observed(figures: Figures): void {
+    if (!areSame(figures, this.limits)) return;
+    this.ofQuota.shrink(freeOfQuota(figures));
+    this.ofTotal.shrink(freeOfTotalQuota(figures));
   }
 
   /** Resolves when `refusal` can decide, or after some seconds. Undefined when it can already. Never rejects. */
   prepare(charge: QuotaCharge): Promise<void> | undefined {
-    if (this.leftBytes > 0 || this.fitsReserve(charge)) return undefined;
-    const deciding = this.renew().then(() => (this.refused && mayUseReserve(charge) ? this.refillReserve() : undefined));
-    return waitAtMost(deciding, WAIT_MS);
+    return this.fitsSlices(charge) || this.fitsReserve(charge) ? undefined : waitAtMost(this.renew(), WAIT_MS);
   }
 
-  /** Charges a modification, or returns its failure: DER_QUOTA_LIMIT, or DER_UPDATE_AGAIN while the service has not decided. */
+  /** Charges a modification, or returns its failure: DER_QUOTA_LIMIT, or DER_UPDATE_AGAIN when it has to wait. */
   refusal(charge: QuotaCharge): Promise<never> | undefined {
     const { bytes, isGranted } = charge;
-    if (this.leftBytes > 0) {
-      this.admittedBytes += bytes;
-      if (this.leftBytes < this.slice.bytes / 2 && !this.refused) void this.renew();
-    } else if (this.fitsReserve(charge)) this.reserveBytes -= ESSENTIAL_KEYS_BYTES + bytes;
-    else if (isGranted && this.refused && this.promisedBytes > 0) this.promisedBytes -= bytes;
-    else return Promise.reject(this.failure());
+    if (this.host.lag.isBehind && !isGranted && !mayUseReserve(charge) && charge.canWait?.()) return Promise.reject(this.reclaiming());
+    if (this.fitsSlices(charge)) {
+      this.admittedBytes += Math.max(KEYS_BYTES, bytes);
+      if (this.ofQuota.isHalfSpent(this) || this.ofTotal.isHalfSpent(this)) void this.renew();
+    } else if (this.fitsReserve(charge)) this.reserveBytes -= KEYS_BYTES + bytes;
+    else if (isGranted && this.isFull && this.promisedBytes > 0) this.promisedBytes -= bytes;
+    else return Promise.reject(this.failure(charge));
     return undefined;
   }
 
   /** How much of `wantedBytes` a client may acknowledge before it sends it; see `VosObjects.grantSpace`. */
   grant(holder: string, wantedBytes: number, owedBytes: number): number {
-    const freeBytes = this.isLimited ? this.grantableBytes : Infinity;
+    const isClosed = (this.hasLimits && !this.state) || this.host.lag.isBehind;
+    const freeBytes = isClosed ? 0 : Math.min(this.ofQuota.grantableBytes, this.ofTotal.grantableBytes);
     const bytes = this.grants.renew(holder, wantedBytes, owedBytes, freeBytes, performance.now());
     this.promisedBytes = bytes > 0 ? this.grants.bytes : Math.min(this.promisedBytes, this.grants.bytes);
     return bytes;
   }
 
-  private get leftBytes(): number {
-    if (!this.isLimited) return Infinity;
-    const { admittedEnd, writtenEnd } = this.slice;
-    return Math.min(admittedEnd - this.admittedBytes, writtenEnd - this.host.usage.writtenBytes);
+  private get hasLimits(): boolean {
+    return !this.limits || hasLimits(this.limits);
+  }
+
+  private get isFull(): boolean {
+    return this.state !== undefined && (this.ofQuota.bytes === 0 || this.ofTotal.bytes === 0);
+  }
+
+  private fitsSlices(charge: QuotaCharge): boolean {
+    return this.ofTotal.leftBytes(this) > 0 && (this.ofQuota.leftBytes(this) > 0 || !this.addsUse(charge));
+  }
+
+  private addsUse(charge: QuotaCharge): boolean {
+    const cellRecords = this.state?.cellRecords;
+    return charge.addsUse?.((oid) => (cellRecords ? stripeOf(oid, cellRecords) : undefined)) ?? true;
   }
 
   private fitsReserve(charge: QuotaCharge): boolean {
@@ -116,11 +142,15 @@ export class Allowance {
   }
 
   /** Essential modifications overwrite or remove what they write. Those that only pretend make the container grow, and get no more. */
-  private async refillReserve(): Promise<void> {
-    const usedBytes = await this.host.count().catch(() => undefined);
-    if (usedBytes === undefined) return;
-    this.leastUsedBytes = Math.min(this.leastUsedBytes, usedBytes);
-    if (usedBytes <= this.leastUsedBytes + RESERVE_BYTES) this.reserveBytes = RESERVE_BYTES;
+  private refillReserve(): void {
+    const { least } = this;
+    const { usedBytes, retainedBytes } = this.host.usage;
+    const totalBytes = usedBytes + retainedBytes;
+    // a deletion lowers the total only later
+    least.totalBytes = usedBytes < least.usedBytes ? totalBytes : Math.min(least.totalBytes, totalBytes);
+    least.usedBytes = Math.min(least.usedBytes, usedBytes);
+    const grownBytes = this.ofTotal.bytes === 0 ? totalBytes - least.totalBytes : usedBytes - least.usedBytes;
+    if (grownBytes <= RESERVE_BYTES) this.reserveBytes = RESERVE_BYTES;
   }
 
   private renew(): Promise<void> {
@@ -128,33 +158,48 @@ export class Allowance {
   }
 
   private async fetch(): Promise<void> {
-    const { change, admittedBytes } = this;
-    const { writtenBytes } = this.host.usage;
+    const { change, admittedBytes, writtenBytes } = this;
     // without a reply the writers are told to retry, and that asks again
     const state = await this.host.fetchState().catch(() => undefined);
-    if (change !== this.change && state?.quotaBytes !== this.change?.quotaBytes) return;
-    this.refused = state?.verdict === QuotaVerdict.FULL ? state : undefined;
-    this.grantableBytes = 0;
-    if (state) this.quotaBytes = state.quotaBytes;
-    if (state?.verdict !== QuotaVerdict.OPEN) return;
-    const { quotaBytes, usedBytes, targetCount } = state;
-    const share = Math.min(SLICES_SHARE * quotaBytes, (quotaBytes - usedBytes) / 4) / targetCount;
-    const bytes = Math.max(SLICE_BYTES_MIN, share);
-    this.slice = { bytes, admittedEnd: admittedBytes + bytes, writtenEnd: writtenBytes + bytes };
-    this.grantableBytes = 2 * share;
-    this.reserveBytes = RESERVE_BYTES;
-    this.leastUsedBytes = Infinity;
+    if (change !== this.change && !areSame(state, this.change?.limits)) return;
+    this.state = state;
+    if (!state) return;
+    this.limits = state;
+    this.ofQuota = new Slice(state.quotaBytes, freeOfQuota(state), state.targetCount, { admittedBytes, writtenBytes });
+    this.ofTotal = new Slice(state.totalQuotaBytes, freeOfTotalQuota(state), state.targetCount, { admittedBytes, writtenBytes });
+    if (!this.isFull) {
+      this.reserveBytes = RESERVE_BYTES;
+      this.least = { usedBytes: Infinity, totalBytes: Infinity };
+    } else if (this.reserveBytes <= 0) this.refillReserve();
   }
 
-  private failure(): DaosError {
-    const { container, refused } = this;
-    if (!refused) return new DaosError('UPDATE_AGAIN', `the use of container ${container} is being compared with its quota`);
+  private failure(charge: QuotaCharge): DaosError {
+    const { container, state } = this;
+    if (state && this.ofQuota.bytes === 0 && this.addsUse(charge)) {
+      return new DaosError(
+        'QUOTA_LIMIT',
+        `container ${container} uses ${state.usedBytes} bytes, and its quota is ${state.quotaBytes}: delete data, or have its owner ` +
+          'raise the quota (daos container set-prop POOL CONTAINER quota:SIZE)',
+      );
+    }
+    if (!state || this.ofTotal.bytes > 0)
+      return new DaosError('UPDATE_AGAIN', `the use of container ${container} is being compared with its quota`);
+    if (state.isReclaiming && charge.canWait?.()) return this.reclaiming();
     return new DaosError(
       'QUOTA_LIMIT',
-      `container ${container} uses ${refused.usedBytes} bytes, and its quota is ${refused.quotaBytes}: delete data, or have its owner ` +
-        'raise the quota (daos container set-prop POOL CONTAINER quota:SIZE)',
+      `container ${container} uses ${state.usedBytes} bytes and retains ${state.retainedBytes} in snapshots and old versions, and its ` +
+        `total quota is ${state.totalQuotaBytes}: destroy snapshots, delete data, or have its owner raise the limit ` +
+        '(daos container set-prop POOL CONTAINER total_quota:SIZE)',
     );
   }
+
+  private reclaiming(): DaosError {
+    return new DaosError('UPDATE_AGAIN', `waiting for the old versions of container ${this.container} to be reclaimed`);
+  }
+}
+
+function areSame(a: Limits | undefined, b: Limits | undefined): boolean {
+  return a?.quotaBytes === b?.quotaBytes && a?.totalQuotaBytes === b?.totalQuotaBytes;
 }
 
 function mayUseReserve({ isEssential, bytes }: QuotaCharge): boolean {

@@ -3,10 +3,10 @@ import { Upkeep, getLogger, telemetry } from '@daos/gurt';
 import type { PoolContainer } from '@daos/pool/rpc';
 import type { RdbTx } from '@daos/rdb';
 
-import { QuotaVerdict, UsageEffort, type ContUsage } from '../../types.js';
+import { UsageEffort, type ContUsage } from '../../types.js';
 import { contNumber } from '../cont_props.js';
 import type { ContService } from '../cont_service.js';
-import { NO_USAGE, type ContQuota, type QuotaState, type UsageBounds } from './bounds.js';
+import { NO_USAGE, freeOfQuota, freeOfTotalQuota, hasLimits, type ContQuota, type QuotaState, type UsageReport } from './reports.js';
 
 /** The metrics are at most this old. It also repairs what a target has missed of a changed quota. */
 const REFRESH_MS = 60_000;
@@ -15,13 +15,14 @@ const CONTAINERS_PER_RPC = 1024;
 const COUNTED = ComponentStatus.UPIN | ComponentStatus.DRAIN;
 const log = getLogger('cont');
 
-/** The leader's part of quotas. It keeps no state: every reply rests on figures that it has collected after the request arrived. */
+/** The leader's part of quotas. Every reply rests on figures that it has collected after the request arrived. */
 export class ContQuotas {
   /** By container: the decision that is under way, and the one for the requests that have arrived since it began. */
   private readonly deciding = new Map<Uuid, { readonly running: Promise<QuotaState>; next?: Promise<QuotaState> }>();
   private readonly upkeep = new Upkeep(() => this.list(), { retryMs: REFRESH_MS, onFailure: (error) => this.complain(error) });
   private timer: NodeJS.Timeout | undefined;
-  private readonly published = new Set<Uuid>();
+  /** The last sums, which the metrics show. */
+  private readonly published = new Map<Uuid, Pick<UsageReport, 'usedBytes' | 'retainedBytes'>>();
 
   constructor(private readonly service: ContService) {}
 
@@ -33,7 +34,7 @@ export class ContQuotas {
     clearInterval(this.timer);
     this.timer = undefined;
     void this.upkeep.stop();
-    for (const container of this.published) this.forget(container);
+    for (const container of this.published.keys()) this.forget(container);
   }
 
   /** Whether targets may go on writing. Concurrent requests share one round of RPCs. DER_NONEXIST. */
@@ -47,11 +48,11 @@ export class ContQuotas {
 
   /** Also tells the targets of the quota. DER_NOTSUPPORTED when a rank runs an earlier release. */
   async query(quota: ContQuota, effort: number): Promise<ContUsage> {
-    const [bounds = NO_USAGE] = await this.collect([quota], effort);
-    return usageOf(quota, bounds);
+    const [report = NO_USAGE] = await this.collect([quota], effort);
+    return { ...usageOf(quota, report), isComplete: report.isExact };
   }
 
-  /** All containers, as the targets know them without waiting for a count. */
+  /** All containers. It also makes the targets settle their figures. */
   async list(): Promise<(PoolContainer & ContUsage)[]> {
     const { service } = this;
     const containers = await service.pool.readCommitted((tx) =>
@@ -60,11 +61,11 @@ export class ContQuotas {
     const listed: (PoolContainer & ContUsage)[] = [];
     for (let at = 0; at < containers.length; at += CONTAINERS_PER_RPC) {
       const some = containers.slice(at, at + CONTAINERS_PER_RPC);
-      const bounds = await this.collect(some, UsageEffort.BACKGROUND);
-      listed.push(...some.map((one, i) => ({ ...one, ...usageOf(one, bounds[i] ?? NO_USAGE) })));
+      const reports = await this.collect(some, UsageEffort.BACKGROUND);
+      listed.push(...some.map((one, i) => ({ ...one, ...usageOf(one, reports[i] ?? NO_USAGE) })));
     }
     const living = new Set(containers.map(({ uuid }) => uuid));
-    for (const container of this.published) if (!living.has(container)) this.forget(container);
+    for (const container of this.published.keys()) if (!living.has(container)) this.forget(container);
     return listed;
   }
 
@@ -76,23 +77,23 @@ export class ContQuotas {
   private async judge(container: Uuid): Promise<QuotaState> {
     const { service } = this;
     // a snapshot or an open may hold the service's lock while it waits for the very write that asks
-    const quota = await service.pool.readCommitted((tx) => {
+    const { cellRecords, ...quota } = await service.pool.readCommitted((tx) => {
       service.checkExists(tx, container);
-      return contQuota(tx, container);
+      return { ...contQuota(tx, container), cellRecords: Number(contNumber(tx, container, ContProp.EC_CELL_SZ)) };
     });
-    const { quotaBytes } = quota;
     const targetCount = Math.max(1, service.pool.map.targetsByStatus(COUNTED | ComponentStatus.UP).length);
-    if (quotaBytes === 0) return { verdict: QuotaVerdict.OPEN, usedBytes: 0, quotaBytes, targetCount };
-    let [bounds = NO_USAGE] = await this.collect([quota], UsageEffort.ESTIMATE);
-    if (verdictOf(bounds, quotaBytes) === QuotaVerdict.UNDECIDED) [bounds = NO_USAGE] = await this.collect([quota], UsageEffort.EXACT);
-    return { verdict: verdictOf(bounds, quotaBytes), usedBytes: bounds.highBytes, quotaBytes, targetCount };
+    const stateOf = ([report = NO_USAGE]: UsageReport[]): QuotaState => ({ ...quota, ...report, targetCount, cellRecords });
+    const state = stateOf(hasLimits(quota) ? await this.collect([quota], UsageEffort.ESTIMATE) : []);
+    const isAtTotal = freeOfTotalQuota(state) <= 0;
+    return isAtTotal || freeOfQuota(state) <= 0 ? stateOf(await this.collect([quota], UsageEffort.EXACT, isAtTotal)) : state;
   }
 
-  private async collect(containers: readonly ContQuota[], effort: number): Promise<UsageBounds[]> {
+  private async collect(quotas: readonly ContQuota[], effort: number, wantsReclaim = false): Promise<UsageReport[]> {
     const { pool, host } = this.service;
     const targets = new Map(this.service.ranks().map((rank): [number, number[]] => [rank, []]));
     for (const { rank, index } of pool.map.targetsByStatus(COUNTED)) targets.get(rank)?.push(index);
-    const all = await host.usage(targets, { pool: pool.uuid, effort, containers }).catch((error: unknown) => {
+    const containers = quotas.map((quota) => ({ usedBytes: 0, retainedBytes: 0, ...this.published.get(quota.uuid), ...quota }));
+    const all = await host.usage(targets, { pool: pool.uuid, effort, wantsReclaim, containers }).catch((error: unknown) => {
       if (!isDaosError(error, 'UNREG')) throw error;
       throw new DaosError('NOTSUPPORTED', `a server of pool ${pool.uuid} runs a release without quotas: upgrade it`, { cause: error });
     });
@@ -100,13 +101,15 @@ export class ContQuotas {
     return all;
   }
 
-  private publish({ uuid, quotaBytes }: ContQuota, { isCounted, highBytes }: UsageBounds): void {
+  private publish({ uuid, quotaBytes, totalQuotaBytes }: ContQuota, { isCounted, usedBytes, retainedBytes }: UsageReport): void {
     if (!this.timer || !isCounted) return;
-    this.published.add(uuid);
+    this.published.set(uuid, { usedBytes, retainedBytes });
     const gauge = (name: string, description: string, bytes: number): void =>
       telemetry.gauge(`${this.metricsOf(uuid)}/${name}`, { description, unit: 'bytes' }).set(bytes);
-    gauge('container_used_bytes', 'Current keys and values of a container, without redundancy', highBytes);
+    gauge('container_used_bytes', 'Current keys and values of a container, without redundancy', usedBytes);
+    gauge('container_retained_bytes', 'Snapshots and old versions of a container, without redundancy', retainedBytes);
     gauge('container_quota_bytes', 'Quota of a container; 0 for none', quotaBytes);
+    gauge('container_total_quota_bytes', 'Limit of the used and retained bytes of a container; 0 for none', totalQuotaBytes);
   }
 
   private metricsOf(container: Uuid): string {
@@ -120,14 +123,13 @@ export class ContQuotas {
 }
 
 export function contQuota(tx: RdbTx, uuid: Uuid): ContQuota {
-  return { uuid, quotaBytes: Number(contNumber(tx, uuid, ContProp.QUOTA)) };
+  return {
+    uuid,
+    quotaBytes: Number(contNumber(tx, uuid, ContProp.QUOTA)),
+    totalQuotaBytes: Number(contNumber(tx, uuid, ContProp.TOTAL_QUOTA)),
+  };
 }
 
-function verdictOf({ isCounted, lowBytes, highBytes }: UsageBounds, quotaBytes: number): number {
-  if (lowBytes >= quotaBytes) return QuotaVerdict.FULL;
-  return isCounted && highBytes < quotaBytes ? QuotaVerdict.OPEN : QuotaVerdict.UNDECIDED;
-}
-
-function usageOf({ quotaBytes }: ContQuota, { isCounted, highBytes }: UsageBounds): ContUsage {
-  return { usedBytes: highBytes, quotaBytes, isComplete: isCounted };
+function usageOf({ quotaBytes, totalQuotaBytes }: ContQuota, { isCounted, usedBytes, retainedBytes }: UsageReport): ContUsage {
+  return { usedBytes, retainedBytes, quotaBytes, totalQuotaBytes, isComplete: isCounted };
 }

@@ -19,7 +19,7 @@ import {
   type ShardState,
 } from '../../rpc.js';
 import { readBound } from '../bound.js';
-import { awaitAllowance, chargeOf } from '../quota.js';
+import { awaitAllowance } from '../quota.js';
 import { answerOf, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import { acquire, hasEnded } from './admission.js';
 
@@ -70,7 +70,7 @@ export async function serveGrant(
 ): Promise<RpcReply<ObjAnswer & { readonly bytes: number }>> {
   if (wantedBytes < 0 || owedBytes < 0) throw new DaosError('INVAL', 'a grant of space cannot be negative');
   const first = await target.admitWrite(head);
-  const admitted = (await awaitAllowance(target, first, head, chargeOf(head, GRANT_BYTES_MAX))) ?? first;
+  const admitted = (await awaitAllowance(target, first, head, { bytes: GRANT_BYTES_MAX, isEssential: false, isGranted: false })) ?? first;
   const { container, allowance } = admitted.handle;
   const [holder, wanted] = [head.handle + head.dtiClient, Math.min(wantedBytes, GRANT_BYTES_MAX)];
   const bytes = container.grantSpace?.(holder, allowance?.grant(holder, wanted, owedBytes) ?? wanted, owedBytes);

@@ -83,7 +83,15 @@ async function serveOperations(
   if (hasWaited) admitted = await admit();
   const updates = admitted.handle.allowance?.isLimited ? own.filter(({ op }) => isUpdate(op)) : undefined;
   const bytes = updates?.reduce((sum, { value }) => sum + value.length, 0) ?? 0;
-  const charge = updates?.length ? chargeOf(input.head, bytes, tx.isRemoval || updates.every(({ op }) => isSuperblock(op.oid))) : undefined;
+  const charge = updates?.length
+    ? chargeOf(
+        request,
+        admitted.handle.container,
+        modifications.flatMap(({ update }) => update ?? []),
+        bytes,
+        tx.isRemoval || updates.every(({ op }) => isSuperblock(op.oid)),
+      )
+    : undefined;
   const waiting = charge && awaitAllowance(target, admitted, input.head, charge);
   if (waiting) admitted = await waiting;
   const {

@@ -6,6 +6,7 @@ import { TxOpKind, type ObjCpdIn, type ObjTxOp } from '../../rpc.js';
 import { expectValues } from './expect_values.js';
 import { readIodsOf } from '../iods.js';
 import { checkPunchKeys, type PunchKeys } from '../punch.js';
+import type { ShardUpdate } from '../quota.js';
 import { spaceFlagsOf } from '../space_wait.js';
 import { objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import type { TxPart } from './tx_parts.js';
@@ -18,6 +19,7 @@ const NO_KEYS: PunchKeys = {};
 
 /** What a transaction does with one shard here. */
 export interface TxStep {
+  readonly update?: ShardUpdate;
   /** Compares values, before any step is taken. DER_TX_RESTART. */
   readonly expects?: (container: VosObjects, dtx: DtxHandle) => void | Promise<void>;
   /** Resolves when it is durable. */
@@ -67,7 +69,10 @@ function valueSteps(
 }
 
 function updateStep(target: ObjTarget, { unit, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent, flags: number): TxStep {
-  return { run: (container, dtx) => container.update(vosUpdateOf(target, unit, flavours, dkey, content, flags, dtx.epoch), dtx) };
+  return {
+    update: { oid: unit, flavours, dkey, iods: content.iods },
+    run: (container, dtx) => container.update(vosUpdateOf(target, unit, flavours, dkey, content, flags, dtx.epoch), dtx),
+  };
 }
 
 /** The checksums that the client has computed are verified before the epoch changes the value. */
@@ -86,6 +91,7 @@ function stampedStep(
     throw new DaosError('INVAL', `an epoch at offset ${offset} needs a value that contains it, of at most ${STAMPED_BYTES_MAX} bytes`);
   }
   return {
+    update: { oid: object.unit, flavours: object.flavours, dkey, iods },
     run(container, dtx) {
       const value = Buffer.from(sent);
       value.writeBigUInt64LE(dtx.epoch, offset);

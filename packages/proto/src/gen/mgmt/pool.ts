@@ -195,6 +195,12 @@ export interface ListContResp_Cont {
     | undefined;
   /** Not in DAOS. 0: none. */
   quotaBytes: bigint;
+  /** Not in DAOS. Snapshots and old versions. Absent while it is not known. */
+  retainedBytes?:
+    | bigint
+    | undefined;
+  /** Not in DAOS. The limit of used and retained bytes together. Absent or 0: none. */
+  totalQuotaBytes?: bigint | undefined;
 }
 
 export interface PoolQueryReq {
@@ -2862,7 +2868,14 @@ export const ListContResp: MessageFns<ListContResp> = {
 };
 
 function createBaseListContResp_Cont(): ListContResp_Cont {
-  return { uuid: "", label: "", usedBytes: undefined, quotaBytes: 0n };
+  return {
+    uuid: "",
+    label: "",
+    usedBytes: undefined,
+    quotaBytes: 0n,
+    retainedBytes: undefined,
+    totalQuotaBytes: undefined,
+  };
 }
 
 export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
@@ -2884,6 +2897,18 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
         throw new globalThis.Error("value provided for field message.quotaBytes of type uint64 too large");
       }
       writer.uint32(8024).uint64(message.quotaBytes);
+    }
+    if (message.retainedBytes !== undefined) {
+      if (BigInt.asUintN(64, message.retainedBytes) !== message.retainedBytes) {
+        throw new globalThis.Error("value provided for field message.retainedBytes of type uint64 too large");
+      }
+      writer.uint32(8032).uint64(message.retainedBytes);
+    }
+    if (message.totalQuotaBytes !== undefined) {
+      if (BigInt.asUintN(64, message.totalQuotaBytes) !== message.totalQuotaBytes) {
+        throw new globalThis.Error("value provided for field message.totalQuotaBytes of type uint64 too large");
+      }
+      writer.uint32(8040).uint64(message.totalQuotaBytes);
     }
     return writer;
   },
@@ -2933,6 +2958,22 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
             message.quotaBytes = reader.uint64() as bigint;
             continue;
           }
+          case 1004: {
+            if (tag !== 8032) {
+              break;
+            }
+
+            message.retainedBytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 1005: {
+            if (tag !== 8040) {
+              break;
+            }
+
+            message.totalQuotaBytes = reader.uint64() as bigint;
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -2958,6 +2999,12 @@ export const ListContResp_Cont: MessageFns<ListContResp_Cont> = {
     message.quotaBytes = (object.quotaBytes !== undefined && object.quotaBytes !== null)
       ? BigInt(object.quotaBytes)
       : 0n;
+    message.retainedBytes = (object.retainedBytes !== undefined && object.retainedBytes !== null)
+      ? BigInt(object.retainedBytes)
+      : undefined;
+    message.totalQuotaBytes = (object.totalQuotaBytes !== undefined && object.totalQuotaBytes !== null)
+      ? BigInt(object.totalQuotaBytes)
+      : undefined;
     return message;
   },
 };
