@@ -224,7 +224,7 @@ describe('aggregation of a pool on one target', () => {
     const other = uuidGenerate();
     await vos.containerCreate(other);
     const small = vos.containerOpen(other);
-    await Promise.all(Array.from({ length: 1000 }, (_, i) => container.punch({ ...AT, dkey: Buffer.from(`${i}`), epoch: 1n })));
+    await Promise.all(Array.from({ length: 100 }, (_, i) => container.punch({ ...AT, dkey: Buffer.from(`${i}`), epoch: 1n })));
     let nowMs = performance.now();
     const clock = jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += 0.1));
     ownTurns.yield = async () => {

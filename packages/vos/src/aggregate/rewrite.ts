@@ -128,7 +128,8 @@ export class Rewrite {
       for (const step of stepsOf(part, stepRecords)) {
         const piece = await this.read(step);
         bytes.set(piece, Number(step.lo - lo) * size);
-        if (pacer.spend('merge')) await pacer.pause();
+        // bytes that stand in the index cost no more than a row
+        if (pacer.spend(part.record.block < 0 ? 'scan' : 'merge')) await pacer.pause();
       }
     }
     if (!like) return { bytes, checksums: undefined };

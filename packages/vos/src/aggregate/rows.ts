@@ -5,14 +5,15 @@ import type { UmemEntry } from '../umem/umem.js';
 
 /** Rows that are read in one go. */
 const PAGE_ROWS = 64;
+/** Shared, because aggregation makes a `ChildRows` for each dkey. */
+const FROM = new IndexKey();
+const TO = new IndexKey();
 
 /**
  * The heads below one parent, page by page: a page is what the index holds now. Rows of removed keys, which only keep
  * the place of their successors, are left out.
  */
 export class ChildRows {
-  private readonly from = new IndexKey();
-  private readonly to = new IndexKey();
   private isAtEnd = false;
 
   constructor(
@@ -28,10 +29,10 @@ export class ChildRows {
     if (this.isAtEnd) return undefined;
     const { heads, umem } = this.store;
     heads.writeBack();
-    if (this.last) this.from.assign(this.last).u8(0);
-    else this.from.space(this.space).u48(this.parentNo);
-    const to = this.to.space(this.space).u48(this.parentNo).toPrefixEnd();
-    const rows = [...umem.range({ from: this.from, to, limit: PAGE_ROWS })];
+    if (this.last) FROM.assign(this.last).u8(0);
+    else FROM.space(this.space).u48(this.parentNo);
+    const to = TO.space(this.space).u48(this.parentNo).toPrefixEnd();
+    const rows = [...umem.range({ from: FROM, to, limit: PAGE_ROWS })];
     this.last = rows.at(-1)?.key;
     this.isAtEnd = rows.length < PAGE_ROWS;
     return rows.filter(({ value }) => getU48(viewOf(value), 0) !== 0);

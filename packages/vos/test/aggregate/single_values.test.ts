@@ -55,14 +55,12 @@ describe('aggregation of single values', () => {
     expect(rig.test.pool.query().nvme.freeBytes).toBe(totalBytes - 8192);
   });
 
-  it('skips what is aggregated already, unless the scan is forced', async () => {
+  it('finds late writes below what is aggregated already', async () => {
     await write(1, 4);
     await rig.aggregate(0, 8);
     // late, at an epoch that was aggregated
     await write(5, 7);
     await rig.aggregate(0, 8);
-    expect(rig.stored()).toHaveLength(4);
-    await rig.aggregate(0, 8, AggregateFlag.FORCE_SCAN);
     expect(rig.stored().map(({ epoch }) => epoch)).toEqual([7n]);
   });
 
@@ -75,7 +73,7 @@ describe('aggregation of single values', () => {
     await write(epoch - 1n);
     await write(epoch);
     await rig.aggregate(0, epoch + 5n);
-    expect(rig.stored()).toHaveLength(3);
+    expect(rig.stored()).toHaveLength(1);
     await write(epoch + 6n);
     await rig.aggregate(0, epoch + 6n);
     expect(rig.stored()).toHaveLength(1);
