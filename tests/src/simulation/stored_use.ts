@@ -37,7 +37,8 @@ async function countContainers(thread: SimThread, xs: TargetXstream): Promise<nu
   }
   for (const uuid of uuids) {
     await containers.dsContShard(xs, POOL_UUID, uuid, async (vos) => {
-      while (!vos.usage.isExact) await vos.settleUsage();
+      // what is not known to be exact would be corrected without a comparison
+      await vos.settleUsage();
       await vos.countUsage();
     });
   }

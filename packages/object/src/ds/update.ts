@@ -9,7 +9,7 @@ import type { ModifiedPart } from './lease/grants.js';
 import type { ObjAnswer, ObjUpdateIn, ObjValuesIn } from '../rpc.js';
 import { IncomingValues } from './incoming_values.js';
 import { checksumsOf, iodsOf, valuesOf } from './iods.js';
-import { awaitAllowance, chargeOf, isSuperblock } from './quota.js';
+import { Charge, awaitAllowance, isSuperblock } from './quota.js';
 import { spaceFlagsOf } from './space_wait.js';
 import { answerOf, type Admitted, type ObjPart, type ObjTarget } from './target.js';
 import { verifyValues, type ObjContent } from './verify_values.js';
@@ -50,7 +50,13 @@ export async function serveUpdate(target: ObjTarget, write: ObjWrite<ObjUpdateIn
     }
     const { handle, unit: oid, flavours } = admitted;
     const charge = handle.allowance?.isLimited
-      ? chargeOf(request, handle.container, [{ oid, flavours, dkey: input.dkey, iods: content.iods }], data.length, isSuperblock(head.oid))
+      ? new Charge(
+          request,
+          handle.container,
+          [{ oid, flavours, dkey: input.dkey, iods: content.iods }],
+          data.length,
+          isSuperblock(head.oid),
+        )
       : undefined;
     const waiting = charge && awaitAllowance(target, admitted, head, charge);
     if (waiting) admitted = await waiting;

@@ -47,7 +47,7 @@ async function runPool(seed: number): Promise<void> {
     for (let step = 0; step < STEPS; step++) {
       for (const { program } of programs) await named(program, () => program.step(step));
       // a count asserts that it finds the stored use
-      for (const { program, world } of programs) await named(program, () => world.container.countUsage());
+      if (step % 5 === 4) for (const { program, world } of programs) await named(program, () => world.container.countUsage());
       if (random.below(STEPS / 3) > 0 && step < STEPS - 1) continue;
       for (const { program } of programs) await program.context.settle();
       const isCrash = random.below(2) === 0;

@@ -5,7 +5,7 @@ import type { DtxHandle, VosObjects } from '@daos/vos';
 import { ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ModifiedPart } from '../lease/grants.js';
 import { makeInOrder } from '../make_in_order.js';
-import { awaitAllowance, chargeOf, isSuperblock } from '../quota.js';
+import { Charge, awaitAllowance, isSuperblock } from '../quota.js';
 import { answerOf, type Admitted, type ObjTarget } from '../target.js';
 import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, isUpdate, TxParts, type TxPart } from './tx_parts.js';
 import { stepsOf, type TxStep } from './tx_steps.js';
@@ -84,7 +84,7 @@ async function serveOperations(
   const updates = admitted.handle.allowance?.isLimited ? own.filter(({ op }) => isUpdate(op)) : undefined;
   const bytes = updates?.reduce((sum, { value }) => sum + value.length, 0) ?? 0;
   const charge = updates?.length
-    ? chargeOf(
+    ? new Charge(
         request,
         admitted.handle.container,
         modifications.flatMap(({ update }) => update ?? []),
