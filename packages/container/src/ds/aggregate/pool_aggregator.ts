@@ -117,6 +117,8 @@ export class PoolAggregator {
   private readonly valuesTo = new Map<Uuid, Epoch>();
   /** Containers with stripes that had to wait. */
   private readonly unencoded = new Set<Uuid>();
+  /** Containers whose change log is being completed: they stay due when that is interrupted. */
+  private readonly backfilling = new Set<Uuid>();
   private readonly growth = new GrowthWatch();
   private lookedAtMs = -Infinity;
   private wasShort = false;
@@ -198,6 +200,7 @@ export class PoolAggregator {
       known.delete(container);
     const pass = this.passes.get(container);
     if (pass) await this.stopPasses([pass]);
+    this.backfilling.delete(container);
     this.host.encoding?.()?.leave(container);
   }
 
@@ -302,7 +305,8 @@ export class PoolAggregator {
 
   private due(slowed: ReadonlySet<Uuid>): Set<Uuid> {
     // what a deleted snapshot kept apart is older than a hold
-    const due = new Set(this.holds.epoch > 0n ? [] : [...this.notified, ...this.unencoded, ...(this.host.encoding?.()?.due() ?? [])]);
+    const unfinished = [...this.notified, ...this.unencoded, ...this.backfilling];
+    const due = new Set(this.holds.epoch > 0n ? [] : [...unfinished, ...(this.host.encoding?.()?.due() ?? [])]);
     for (const change of this.host.vos.containersChanged()) if (this.isDue(change, slowed.has(change.uuid))) due.add(change.uuid);
     const isWanted = performance.now() < this.wantedUntilMs;
     for (const uuid of due) {
@@ -396,7 +400,9 @@ export class PoolAggregator {
         if (!isComplete) return false;
       }
       if (isFullScan && upper > 0n) this.followedUp.set(uuid, snapshotDeleted);
+      this.backfilling.add(uuid);
       await vosChangesBackfill(container, snapshots, this.slicesOf(pass));
+      this.backfilling.delete(uuid);
       return true;
     } finally {
       container.close();
