@@ -49,14 +49,16 @@ describe('snapshots', () => {
     const { container } = under;
     const [unnamed, named] = [await snap(), await contCreateSnapshot(fixture.service, fixture.op(), under, 'früh')];
     await contSetProps(fixture.service, fixture.op(), under, [{ number: ContProp.QUOTA, value: 1n << 32n }]);
+    await contSetProps(fixture.service, fixture.op(), under, [{ number: ContProp.TOTAL_QUOTA, value: 1n << 33n }]);
     await fixture.restart();
     const records = await fixture.poolService.read((tx) =>
       [
         ...[...tx.iterate(contSnapshotsPath(container))].map(({ value }) => value),
         tx.lookup(contPath(container), rdbStringKey('quota')) ?? [],
+        tx.lookup(contPath(container), rdbStringKey('total_quota')) ?? [],
       ].map((value) => Buffer.from(value).toString('hex')),
     );
-    expect(records).toEqual(['01', '016672c3bc68', '0000000001000000']);
+    expect(records).toEqual(['01', '016672c3bc68', '0000000001000000', '0000000002000000']);
     expect(await contListNamedSnapshots(fixture.service, under)).toEqual([{ epoch: unnamed }, { epoch: named, name: 'früh' }]);
   });
 
