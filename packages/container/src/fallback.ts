@@ -1,6 +1,6 @@
 import { isDaosError } from '@daos/common';
 
-/** What a server of 0.2.0 does not report of a container's space. */
+/** What a server before 0.5.0 does not report of a container's space. */
 export const NO_TOTALS = { retainedBytes: 0, totalQuotaBytes: 0 } as const;
 
 /** Falls back to an earlier RPC when the peer does not know the one that was called. */

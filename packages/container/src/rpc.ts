@@ -412,7 +412,7 @@ export const CONT_TGT_USAGE = defineRpc({
   reply: { usages: f.array(f.struct({ isCounted: f.bool, lowBytes: f.int, highBytes: f.int })) },
 });
 
-// The four RPCs above with retained bytes and the total quota. Those above remain for peers of 0.2.0.
+// The four RPCs above with retained bytes and the total quota. Those above remain for peers before 0.5.0.
 const limitFields = { quotaBytes: f.int, totalQuotaBytes: f.int };
 const takenFields = { usedBytes: f.int, retainedBytes: f.int };
 const spaceFields = { ...takenFields, ...limitFields, isComplete: f.bool };

@@ -57,7 +57,7 @@ export function lastOf({ object, dkey, akey }: KeyPath): Head {
 
 /**
  * Stored as: no u48 | highest write epoch u64 | log entries u32 | log | epoch of the last synchronization u64 | used bytes f64 | stored
- * bytes f64. Releases before 0.3.0 ignore the last two, and end the row behind the log or the epoch: what is missing is 0.
+ * bytes f64. Releases before 0.5.0 ignore the last two, and end the row behind the log or the epoch: what is missing is 0.
  */
 const OBJECT_FIXED_BYTES = 18;
 /** Where the highest epoch of a stored object's modifications stands. */

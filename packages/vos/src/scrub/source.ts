@@ -52,9 +52,9 @@ export interface ScrubContainer {
   objects(): Iterable<ScrubObject> | AsyncIterable<ScrubObject>;
   /** All versions of the values of one dkey. */
   valuesAt?(place: ScrubPlace): AsyncIterable<ScrubValue>;
-  /** Gives the reference back. */
   /** Verifies the container's stored use. `goesOn` is awaited between slices; false ends the work. */
   verifyUsage?(goesOn: () => Promise<boolean>): Promise<void>;
+  /** Gives the reference back. */
   close(): void;
 }
 

@@ -1,4 +1,4 @@
-// Translates to and from the RPCs of 0.2.0, whose targets know only bounds of the use, and no total quota.
+// Translates to and from the RPCs before 0.5.0, whose targets know only bounds of the use, and no total quota.
 import { DaosError } from '@daos/common';
 
 import { QuotaVerdict, UsageEffort } from '../../types.js';
