@@ -2,7 +2,7 @@ import type { ObjectId } from '@daos/common';
 import type { QuotaCharge } from '@daos/container/ds';
 import type { EcStripe, VosObjects, VosUpdate } from '@daos/vos';
 
-import { ObjFlag, type ObjHead } from '../rpc.js';
+import { ObjFlag, PRIVATE_DKEY, type ObjHead } from '../rpc.js';
 import { canRetry, type Write } from './space_wait.js';
 import type { Admitted, ObjTarget } from './target.js';
 
@@ -40,9 +40,13 @@ export class Charge implements QuotaCharge {
     return canRetry(this.write);
   }
 
-  /** `chmod` and `touch` overwrite fields of an inode, and may append its access time, which is stored only once it differs. */
+  /**
+   * `chmod` and `touch` overwrite fields of an inode. They may append its access time, which is stored only once it differs, and record
+   * the times of its directory under the private dkey.
+   */
   private changesFields(update: ShardUpdate): boolean {
     if (update.flavours.dkey === 'uint64') return false;
+    if (Buffer.compare(update.dkey, PRIVATE_DKEY) === 0) return true;
     if (!update.iods.every(({ size, recxs }) => size === 1 && recxs.every(({ nr }) => nr <= FIELD_BYTES_MAX))) return false;
     const iods = update.iods.map((iod) => ({ ...iod, recxs: iod.recxs.slice(0, 1) }));
     return this.container.addsUse?.({ ...update, iods }) === false;

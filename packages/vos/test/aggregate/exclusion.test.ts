@@ -67,19 +67,17 @@ describe('aggregation and discard', () => {
   });
 
   it('wait for each other at one object, without an error', async () => {
-    const order: string[] = [];
+    const before = rig.stored(150);
     let discard: Promise<unknown> = Promise.resolve();
-    await rig.container
-      .aggregate(
-        { lo: 0n, hi: 100n },
-        meanwhile(() => {
-          discard = rig.discard(150, EPOCH_MAX, unitOid(1)).then(() => order.push('discarded'));
-          return Promise.resolve();
-        }),
-      )
-      .then(() => order.push('aggregated'));
+    const startDiscard = async () => {
+      discard = rig.discard(150, EPOCH_MAX, unitOid(1));
+      await Promise.race([discard, new Promise((resolve) => setTimeout(resolve, 100))]);
+      expect(rig.stored(150)).toEqual(before);
+    };
+    // a scan holds the object across its pauses
+    await rig.container.aggregate({ lo: 0n, hi: 100n }, { flags: AggregateFlag.FORCE_SCAN, ...meanwhile(startDiscard) });
     await discard;
-    expect(order).toEqual(['aggregated', 'discarded']);
+    expect(before).not.toEqual([]);
     expect(rig.stored(150)).toEqual([]);
   });
 

@@ -35,8 +35,8 @@ export class CommitWriter {
     try {
       return await this.run(commit, keepsTimes);
     } catch (error) {
-      // During an upgrade, some engines may not yet know how to store a commit's epoch.
-      if (commit.isLeased || commit.keptTimes.length === 0 || !isDaosError(error, 'INVAL')) throw error;
+      // During an upgrade, some engines may not yet know how to store a commit's epoch. At a quota, the record may not fit.
+      if (commit.isLeased || commit.keptTimes.length === 0 || !isDaosError(error, 'INVAL', 'QUOTA_LIMIT')) throw error;
       return this.run(commit, false);
     }
   }
