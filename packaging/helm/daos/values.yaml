@@ -44,7 +44,7 @@ pools:
   - label: tank
     size: 80%
     properties: ''          # as for "dmg pool create --properties"
-    acl: []                 # replaces the default, which admits only the user "daos"; for example ['A::OWNER@:rw', 'A::1000@:rw']
+    acl: []                 # replaces the default, which admits only the user "daos"; for example ['A::OWNER@:rw', 'A::1000@:rc']
 
 # Serves the applications of each node through a socket in hostPath.
 agent:
