@@ -163,3 +163,4 @@ export {
 } from './pool_info.js';
 export { formatPoolList, poolName, type PoolListStyle } from './pool_list.js';
 export { certificateExpiries, expiryMetrics, expiryWarnings, logExpiry, type CertificateExpiry } from './config/certificate_expiry.js';
+export { readTextFile } from './text/text_file.js';

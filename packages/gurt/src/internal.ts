@@ -1,2 +1,3 @@
 // For the packages of this project only: not part of the public API.
 export { setAssertionHandler } from './assert.js';
+export { shellExports, shellWord } from './shell.js';

@@ -1,3 +1,5 @@
+import { errorMessage, readLimited } from '@daos/gurt';
+
 /** Spaces that look like the usual one, and marks that cannot be seen: editors, web pages and chats put them into text. */
 const OTHER_SPACE = /[\u00a0\u2000-\u200a\u202f\u205f\u3000]/g;
 const INVISIBLE = /[\u200b\u200e\u200f\u202a-\u202e\u2060\ufeff]/g;
@@ -16,6 +18,17 @@ export function decodeTextFile(bytes: Uint8Array): string {
   const bad = /[\ufffd\0]/.exec(text);
   if (bad) throw new Error(`line ${lineAt(text, bad.index)} is not UTF-8 text: save the file as UTF-8`);
   return text;
+}
+
+/** Reads a file for `decodeTextFile`. An error names the file. */
+export function readTextFile(path: string, bytesMax: number): string {
+  try {
+    const bytes = readLimited(path, bytesMax);
+    if (!bytes) throw new Error(`it has more than ${bytesMax} bytes`);
+    return decodeTextFile(bytes);
+  } catch (error) {
+    throw new Error(`cannot read ${path}: ${errorMessage(error)}`, { cause: error });
+  }
 }
 
 function decode(bytes: Uint8Array): string {
