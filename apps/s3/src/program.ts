@@ -20,6 +20,7 @@ export interface GatewayFlags {
   readonly tlsKey?: string;
   readonly domain?: readonly string[];
   readonly allowAnonymous?: boolean;
+  readonly corsOrigin?: readonly string[];
   readonly lifecycleDay?: number;
   readonly metrics?: Address;
   readonly accessLog?: string;
@@ -43,6 +44,11 @@ export function gatewayProgram(): Command {
       parseDomain(name),
     ])
     .option('--allow-anonymous', 'let bucket policies and the ACL public-read admit reads without a signature')
+    .option(
+      '--cors-origin <origin>',
+      'let pages of this origin, or "*", use buckets that have no CORS rules; repeatable',
+      (origin, all: string[] = []) => [...all, origin],
+    )
     .option('--lifecycle-day <seconds>', 'for trying out lifecycle rules: the length of their day, in all buckets', seconds(1))
     .option(
       '--workers <count>',
@@ -51,7 +57,7 @@ export function gatewayProgram(): Command {
       1,
     )
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics of this address', parseAddress)
-    .option('--access-log <file>', 'append one line of JSON per request; "-" is standard output')
+    .option('--access-log <file>', 'append one line of JSON per request and expired key; "-" is standard output')
     .option(
       '--idle-timeout <seconds>',
       'close a connection that makes no progress for this long',

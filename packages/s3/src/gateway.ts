@@ -20,18 +20,22 @@ import { Buckets } from './buckets/buckets.js';
 import { Expirer } from './buckets/expirer.js';
 import { DAY_MS } from './buckets/lifecycle.js';
 import { S3Error, toS3Error } from './errors.js';
+import { Expiring } from './expiring.js';
 import { Exchange } from './http/exchange.js';
 import { XML_DECLARATION, formatXml } from './http/xml.js';
 import { Observer, asciiJson, type MetricValues } from './observer.js';
 import type { Services } from './operations/call.js';
-import { addCorsHeaders, preflight } from './operations/cors.js';
+import { Cors } from './operations/cors.js';
 import { adoptForm } from './operations/post_object.js';
-import { checkHeaders, routeOf } from './routes.js';
+import { checkHeaders, dropUnknownParameters, routeOf } from './routes.js';
 
 const log = getLogger('s3');
 
 /** For probes. It needs no signature, and no bucket name starts with an underscore. */
 export const HEALTH_PATH = '/_health';
+/** MinIO's probes. A signed request for such a path is one for an object. */
+const MINIO_HEALTH = /^\/minio\/health\/(live|ready|cluster|cluster\/read)(\?maintenance=false)?$/;
+const PROBE_TIMEOUT_MS = 5000;
 export const IDLE_TIMEOUT_MS_DEFAULT = 60_000;
 /** With the request line. */
 const HEADER_BYTES_MAX = 16 * 1024;
@@ -56,10 +60,12 @@ export interface GatewayOptions {
   /** `BUCKET.DOMAIN` addresses a bucket. */
   readonly domains: readonly string[];
   readonly idleTimeoutMs: number;
-  /** Receives one line of JSON per request. */
+  /** Receives one line of JSON per request, and per expired key. Without it, the latter go to standard error. */
   readonly accessLog?: Writable | undefined;
   /** Policies and ACLs can let requests read without a signature. */
   readonly allowsAnonymous?: boolean | undefined;
+  /** Origins whose pages may use the buckets that have no CORS rules. */
+  readonly corsOrigins?: readonly string[] | undefined;
   /** The length of a day in lifecycle rules, for trying them out. */
   readonly lifecycleDayMs?: number | undefined;
 }
@@ -74,10 +80,17 @@ interface Holdings {
 export class Gateway {
   private readonly authenticator: Authenticator;
   private readonly services: Services;
+  private readonly cors: Cors;
   private readonly admission = new Admission();
   private readonly observer: Observer;
   private readonly domains: readonly string[];
   private readonly failures = new RateLimit(10_000);
+  private readonly reachesPool = new Expiring(() =>
+    this.services.buckets.pool.getProps(['label'], { timeoutMs: PROBE_TIMEOUT_MS }).then(
+      () => true,
+      () => false,
+    ),
+  );
   private activeRequests = 0;
   private isDraining = false;
 
@@ -89,7 +102,8 @@ export class Gateway {
     this.authenticator = new Authenticator(keys);
     const grants = new Grants(keys, this.authenticator);
     const buckets = new Buckets(options.pool, grants);
-    const expirer = new Expirer(buckets, options.lifecycleDayMs ?? DAY_MS);
+    const expirer = new Expirer(buckets, options.lifecycleDayMs ?? DAY_MS, (event) => this.observer.recordEvent(event));
+    this.cors = new Cors(buckets, options.corsOrigins ?? []);
     this.services = { buckets, grants, expirer, allowsAnonymous: options.allowsAnonymous ?? false };
     this.observer = new Observer(options.accessLog);
     this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
@@ -111,6 +125,7 @@ export class Gateway {
     }
     server.on('error', (error) => log.error(`accepting a connection: ${error.message}`));
     void gateway.services.buckets.sweep().then(() => gateway.services.expirer.visitAll());
+    gateway.authenticator.recordAccounts().catch((error: unknown) => log.warn(`recording the accounts of keys: ${errorMessage(error)}`));
     return gateway;
   }
 
@@ -148,7 +163,8 @@ export class Gateway {
   private async serve(exchange: Exchange): Promise<void> {
     const { request, response } = exchange;
     if (this.isDraining) response.shouldKeepAlive = false;
-    if (request.url === HEALTH_PATH) return exchange.send(this.isDraining ? 503 : 200);
+    const probe = probeOf(request);
+    if (probe !== undefined) return exchange.send(!this.isDraining && (probe === 'live' || (await this.reachesPool.get())) ? 200 : 503);
     const closed = new Promise((resolve) => response.once('close', resolve));
     const holdings: Holdings = {};
     try {
@@ -174,10 +190,10 @@ export class Gateway {
     exchange.parse(this.domains);
     if (exchange.method === 'OPTIONS') {
       exchange.operation = 'Preflight';
-      return preflight(exchange, buckets);
+      return this.cors.preflight(exchange);
     }
     const origin = exchange.header('origin');
-    if (origin !== undefined) await addCorsHeaders(exchange, buckets, origin);
+    if (origin !== undefined) await this.cors.addHeaders(exchange, origin);
     const route = routeOf(exchange);
     exchange.operation = route.name;
     const admit = (holder: string): void => {
@@ -192,6 +208,7 @@ export class Gateway {
     }
     const { form } = holdings;
     const caller = await this.authenticator.authenticate(form ? formClaim(form.fields) : claimOf(exchange));
+    dropUnknownParameters(exchange, route);
     const { keyId, identity, chain } = caller;
     if (keyId === undefined || !identity) {
       if (!allowsAnonymous || form) throw new S3Error('AccessDenied', 'The request is not signed, and anonymous access is not allowed.');
@@ -212,6 +229,11 @@ export class Gateway {
     const text = error instanceof DaosError ? error.message : inspect(error);
     this.failures.run(operation, (suppressed) => log.error(`${operation} ${target.rawPath} (${id}): ${asciiJson(text)}`, { suppressed }));
   }
+}
+
+function probeOf({ method, url = '', headers }: IncomingMessage): string | undefined {
+  if (url === HEALTH_PATH) return 'live';
+  return headers.authorization === undefined && (method === 'GET' || method === 'HEAD') ? MINIO_HEALTH.exec(url)?.[1] : undefined;
 }
 
 function newServer({ tls, idleTimeoutMs }: GatewayOptions): Server {

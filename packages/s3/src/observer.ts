@@ -53,6 +53,13 @@ export class Observer {
     this.accessLog.write(`${asciiJson(line)}\n`);
   }
 
+  /** Resolves when the access log has the line, or else standard error. Unlike those of requests, it is never dropped. */
+  async recordEvent(event: object): Promise<void> {
+    const output = this.accessLog?.writable ? this.accessLog : process.stderr;
+    const line = `${asciiJson({ time: new Date().toISOString(), ...event })}\n`;
+    await new Promise<void>((resolve, reject) => output.write(line, (error) => (error ? reject(error) : resolve())));
+  }
+
   /** In Prometheus's text format. */
   metrics(activeRequests: number): Promise<string> {
     this.active.set(activeRequests);

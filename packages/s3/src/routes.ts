@@ -1,4 +1,4 @@
-// The supported operations. A request with any other method, parameter or feature header gets 501 before it has any effect.
+// The supported operations. A request with any other method, subresource or feature header gets 501 before it has any effect.
 import type { Action } from './access/actions.js';
 import { notImplemented } from './errors.js';
 import type { Exchange } from './http/exchange.js';
@@ -153,11 +153,32 @@ const ROUTES_BY_REQUEST = new Map(ROUTES.map(({ request }) => [request, ROUTES.f
 
 /** Signatures, headers that a presigner has moved into the query, and the `x-` parameters that S3 reserves for logs. */
 const COMMON_PARAMETER = /^(x-.*|AWSAccessKeyId|Signature|Expires|content-type|content-md5)$/i;
+/** Parameters that select an operation in S3 or MinIO, so a read must not ignore them. Links often add others to an object's URL. */
+const OBJECT_SUBRESOURCES = [
+  'acl',
+  'attributes',
+  'legal-hold',
+  'retention',
+  'tagging',
+  'uploadId',
+  'uploads',
+  'lambdaArn',
+  'restore',
+  'select',
+  'torrent',
+];
+const BUCKET_SUBRESOURCES = [
+  ...OBJECT_SUBRESOURCES,
+  ...ROUTES.flatMap(({ selectors }) => selectors),
+  ...['abac', 'analytics', 'intelligent-tiering', 'inventory', 'metadataConfiguration', 'metadataTable', 'metrics', 'session'],
+  ...['events', 'replication-check', 'replication-metrics', 'replication-reset-status', 'usage'],
+];
 const UNSUPPORTED_HEADER =
   /^x-amz-((copy-source-)?server-side-encryption|object-lock-|grant-|website-redirect-|write-offset-|rename-|if-match-initiated-time|(source-)?expected-bucket-owner|mfa)/;
 /** Headers of which only some values are supported. */
 const SUPPORTED_VALUES = new Map([
   ['x-amz-acl', acl.CANNED_ACLS],
+  ['x-amz-transition-default-minimum-object-size', ['all_storage_classes_128k']],
   ['x-amz-storage-class', ['standard']],
   ['x-amz-bucket-object-lock-enabled', ['false']],
   ['x-amz-object-ownership', ['bucketownerenforced', 'objectwriter']],
@@ -169,13 +190,24 @@ export function routeOf(exchange: Exchange): Route {
   const isSelected = (selector: string): boolean => (selector === 'copy' ? 'x-amz-copy-source' in exchange.headers : query.has(selector));
   const found = ROUTES_BY_REQUEST.get(request)?.find(({ selectors }) => selectors.every(isSelected));
   if (!found) throw notImplemented(`This ${request} request`);
+  const isRead = method === 'GET' || method === 'HEAD';
+  const subresources = target.key === '' ? BUCKET_SUBRESOURCES : OBJECT_SUBRESOURCES;
   for (const name of query.keys()) {
-    const isKnown = found.parameters.includes(name) || (name !== 'copy' && found.selectors.includes(name)) || COMMON_PARAMETER.test(name);
-    if (!isKnown) throw notImplemented(`${request}?${name}`);
+    if (!knows(found, name) && (!isRead || subresources.includes(name))) throw notImplemented(`${request}?${name}`);
   }
   checkHeaders(exchange);
   checkVersion(query.get('versionId'));
   return found;
+}
+
+/** After the signature is verified. Such a parameter must not reach an operation, or satisfy the condition of a policy. */
+export function dropUnknownParameters(exchange: Exchange, found: Route): void {
+  if (exchange.query.size === 0) return;
+  exchange.target = { ...exchange.target, query: new Map([...exchange.query].filter(([name]) => knows(found, name))) };
+}
+
+function knows({ parameters, selectors }: Route, name: string): boolean {
+  return parameters.includes(name) || (name !== 'copy' && selectors.includes(name)) || COMMON_PARAMETER.test(name);
 }
 
 export function checkHeaders(exchange: Exchange): void {

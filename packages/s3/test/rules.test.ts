@@ -72,7 +72,9 @@ describe('a bucket policy', () => {
   it.each([
     [{ NotAction: 's3:GetObject' }, /NotAction/],
     [{ Effect: 'allow' }, /Effect/],
-    [{ Action: ['s3:GetObject', 's3:RestoreObject'] }, /RestoreObject/],
+    [{ Action: 's3:RestoreObject' }, /RestoreObject/],
+    [{ Action: ['s3:GetObject', 's3:GetObjects'] }, /GetObjects/],
+    [{ Principal: undefined, NotPrincipal: { AWS: 'al' } }, /NotPrincipal needs a Deny/],
     [{ Principal: { Service: 'x' } }, /Principal/],
     [{ Principal: { AWS: 'arn:aws:iam::1:root' } }, /principal/],
     [{ Resource: 'arn:aws:s3:::other/*' }, /resource/],
@@ -84,6 +86,31 @@ describe('a bucket policy', () => {
     [{ Sid: 'x'.repeat(20_480) }, /more than 20480 bytes/],
   ])('is refused whole: case %#', (changes, reason) => {
     expect(() => parse(changes)).toThrow(reason);
+  });
+
+  it('excepts actions, resources and principals', () => {
+    const policy = parse({
+      Action: undefined,
+      NotAction: ['s3:Delete*', 's3:PutObjectRetention'],
+      Resource: undefined,
+      NotResource: 'arn:aws:s3:::b/secret/*',
+    });
+    expect([allows(policy), allows(policy, {}, 'secret/k'), allows(policy, {}, 'k', 'DeleteObject')]).toEqual([true, false, false]);
+    const denial = parse({ Effect: 'Deny', Principal: undefined, NotPrincipal: { AWS: 'al' } });
+    const callers = [undefined, ...['al', 'bo'].map((user) => ({ user, uid: 1, gid: 1, gids: [], groups: [] }))];
+    expect(callers.map((identity) => denial.denies({ identity, action: 'GetObject', key: 'k', facts: () => undefined }))).toEqual([
+      true,
+      false,
+      true,
+    ]);
+  });
+
+  it.each([
+    { Resource: 'arn:aws:s3:::b//secret/*' },
+    { Action: ['s3:GetObject', 's3:ListBucket'] },
+    { Condition: { StringLike: { 's3:prefix': 'secret/*' } } },
+  ])('is refused for a Deny that cannot match: %j', (changes) => {
+    expect(() => parse({ Effect: 'Deny', ...changes }).checkEffective()).toThrow(/cannot match/);
   });
 
   it('is refused if a name occurs twice, or it is deeply nested', () => {
@@ -164,7 +191,7 @@ describe('lifecycle rules', () => {
   });
 
   it.each([
-    [EXPIRATION, /either a Filter or a Prefix/],
+    [`<Filter/><Prefix/>${EXPIRATION}`, /either a Filter or a Prefix/],
     [`<Filter>logs/</Filter>${EXPIRATION}`, /one predicate/],
     [`<Filter><prefix>logs/</prefix></Filter>${EXPIRATION}`, /prefix in Filter is not supported/],
     [`<Filter/><Transition/>${EXPIRATION}`, /Transition/],
@@ -173,6 +200,25 @@ describe('lifecycle rules', () => {
     ['<Filter/>', /no action/],
   ])('are refused: %s', (rule, reason) => {
     expect(() => parseLifecycle(document(rule))).toThrow(reason);
+  });
+
+  it('count from the move of a directory, and ignore the tags of earlier content', () => {
+    const info = { key: 'a/k', size: 1, ctimeNs: 10n ** 9n, pathCtimeNs: BigInt(10.5 * DAY_MS) * 10n ** 6n };
+    const rules = parseLifecycle(document(FILTER + EXPIRATION));
+    const expiries = [false, true].map(
+      (isAnnotationStale) => expiryOf(rules, { ...info, isAnnotationStale }, [['k', 'v']], DAY_MS)?.timeMs,
+    );
+    expect(expiries).toEqual([13 * DAY_MS, undefined]);
+  });
+
+  it.each([
+    [EXPIRATION, 3 * DAY_MS],
+    ['<NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>', undefined],
+    ['<Expiration><ExpiredObjectDeleteMarker>true</ExpiredObjectDeleteMarker></Expiration>', undefined],
+  ])('need no filter, and actions on versions spare the object: %s', (rule, timeMs) => {
+    const rules = parseLifecycle(document(rule));
+    expect(expiryOf(rules, { key: 'k', size: 1, ctimeNs: 10n ** 9n }, [], DAY_MS)?.timeMs).toBe(timeMs);
+    expect(formatXml('LifecycleConfiguration', lifecycleXml(rules))).toContain(rule);
   });
 
   fuzz('that are accepted are stored with the same meaning', (random) => {

@@ -1,7 +1,9 @@
 // Frozen samples of records that pools hold. They must stay readable: add new ones, and never edit these.
+import { exposureOfAll } from '@daos/dfs/keyspace';
+
 import { Grants } from '../src/access/grants.js';
-import { decodeAccessKey } from '../src/access/keys.js';
-import { decodeSettings } from '../src/buckets/settings.js';
+import { AccessKeys, decodeAccessKey } from '../src/access/keys.js';
+import { decodeEnvelope, decodeSettings } from '../src/buckets/settings.js';
 import { decodeRecord, encodeRecord } from '../src/object_record.js';
 import { digestsOf, uploadNoteOf } from '../src/operations/multipart.js';
 
@@ -67,4 +69,28 @@ it('reads the notes in version 1 of the records of uploads and parts', () => {
   expect([headers, tags, algorithm, checksumType]).toEqual([[['expires', '0']], [], 'SHA1', 'COMPOSITE']);
   const { etag, checksum } = digestsOf({ note: '{"etag":"0f","checksum":{"algorithm":"SHA1","value":"AA=="}}' } as never);
   expect([etag, checksum?.algorithm, checksum?.value]).toEqual(['0f', 'SHA1', 'AA==']);
+});
+
+it('reads the rows of a chosen key, an account and a revoked key', async () => {
+  const identity = { user: 'alice', uid: 1001, gid: 100, gids: [100], groups: ['users'] };
+  const open = (rows: Record<string, string>) =>
+    AccessKeys.of({ kv: async () => ({ get: async (name: string) => rows[name], keys: () => Object.keys(rows) }) } as never);
+  const keys = await open({
+    'key:app':
+      '{"version":1,"secret":"5ec2e7","identity":{"user":"alice","uid":1001,"gid":100,"gids":[100],"groups":["users"]},"createdMs":7}',
+    'account:1001:alice': '1',
+  });
+  expect([await keys.list(), await keys.hadAccount(identity)]).toEqual([[{ id: 'app', secret: '5ec2e7', identity, createdMs: 7 }], true]);
+  expect(await (await open({ 'revoked:app': '1' })).merge(keys, { dryRun: true })).toEqual([]);
+});
+
+it('reads the container of a grant, and the barriers in the note of a copied part', () => {
+  const setting = `{"version":1,"bucket":"b","document":"public-read","grant":${GRANT.slice(0, -1)},"container":"UUID"}}`;
+  expect(decodeEnvelope(Buffer.from(setting))?.grant.container).toBe('UUID');
+  const note = '{"etag":"0f","granted":0,"denied":7,"barriers":[{"inode":{"mode":33184,"uid":1,"gid":5}}]}';
+  expect(exposureOfAll(undefined, [digestsOf({ note } as never)])).toEqual({
+    granted: 0,
+    denied: 7,
+    barriers: [{ inode: { mode: 0o100640, uid: 1, gid: 5 } }],
+  });
 });

@@ -24,24 +24,7 @@ import {
   useGateways,
 } from './fixture.js';
 import { signedFields } from './forms.js';
-
-const DENIED = '403 AccessDenied';
-const acl = (name: string) => ({ headers: { 'x-amz-acl': name }, body: '' });
-const modeOf = async (path: string) => (await dfs.stat(path)).mode & 0o777;
-const anonymous = async (path: string, init: RequestInit = {}, url = gateway.url) => (await fetch(`${url}/${Bucket}/${path}`, init)).status;
-
-function statement(Effect: string, user: string, Action: string | string[], key = '/*', Condition?: object) {
-  const Principal = user === '*' ? user : { AWS: `arn:aws:iam:::user/${user}` };
-  return { Effect, Principal, Action, Resource: `arn:aws:s3:::${Bucket}${key}`, Condition };
-}
-
-const setPolicy = (Statement: object[], key: typeof alice = local.key) =>
-  outcome('PUT ?policy', { key, body: JSON.stringify({ Version: '2012-10-17', Statement }) });
-
-async function admit(entry: string, key: typeof alice, expected = '200') {
-  await dfs.container.updateAcl([entry]);
-  await until(async () => (await outcome('GET ?location', { key })) === expected, 100);
-}
+import { DENIED, acl, admit, anonymous, modeOf, setPolicy, statement } from './grants.js';
 
 describe('through S3', () => {
   useGateways();
@@ -196,14 +179,9 @@ describe('through S3', () => {
 
       // Whoever can write the attribute cannot choose its author.
       const [stored] = await dfs.container.getAttrs(['s3.policy']);
-      const forged = String(Buffer.from(stored!))
-        .replace('"user":"s3-alice","uid":52001', '"user":"root","uid":0')
-        .replace('2012-10-17', '2008-10-17');
+      const forged = String(Buffer.from(stored!)).replace('"user":"s3-alice","uid":52001', '"user":"root","uid":0');
       await dfs.container.setAttrs({ 's3.policy': forged });
-      expect([String((await gateway.send(`GET /${Bucket}?policy`)).body).includes('2008'), await asBob('GET team/secret')]).toEqual([
-        true,
-        DENIED,
-      ]);
+      expect([await outcome('GET ?policy'), await asBob('GET team/secret')]).toEqual(['404 NoSuchBucketPolicy', DENIED]);
     });
   });
 

@@ -3,6 +3,7 @@ import { CONTAINER_PROPERTIES, DaosError, isDaosError, uuidGenerate, type Uuid }
 import { ContextError, describeError } from '@daos/control';
 import { dfsWriteTimes } from '@daos/dfs';
 import { assert } from '@daos/gurt';
+import { KEYS_CONTAINER } from '@daos/s3/keys';
 
 import { FailureScope } from './failure_scope.js';
 import type { ArchiveRecord, ContainerRecord, EndRecord, RecordSink } from './records.js';
@@ -11,6 +12,9 @@ import { ValueWriter } from './value_writer.js';
 const OWNER_ONLY_ACL: readonly string[] = ['A::OWNER@:rwdtTaAo'];
 /** Set last: they make the container usable, and may take away the caller's access. The original may have exceeded its quota. */
 const FINAL_PROPERTIES = ['root_oids', 'acl', 'owner', 'group', 'quota', 'total_quota'];
+
+/** Attributes that the S3 gateway seals for one container. */
+const S3_GRANTS = ['s3.policy', 's3.acl', 's3.lifecycle'];
 
 export interface ImportOptions {
   /** Default: a random one. Needs a label. */
@@ -73,6 +77,7 @@ class Importer {
   private uuid: Uuid | undefined;
   private draft: Draft | undefined;
   private end: EndRecord | undefined;
+  private hasS3Grants = false;
 
   constructor(
     private readonly pool: Pool,
@@ -86,6 +91,7 @@ class Importer {
     if (record.kind === 'container') return this.create(record);
     assert(this.draft, 'the container record comes first');
     const { container, values } = this.draft;
+    this.hasS3Grants ||= record.kind === 'attribute' && S3_GRANTS.includes(record.name);
     if (record.kind === 'attribute') return container.setAttrs({ [record.name]: record.data }, { signal });
     if (record.kind === 'single' || record.kind === 'extents') return values.add(record);
     await values.flush();
@@ -102,6 +108,10 @@ class Importer {
     );
     // Not abortable: the outcome has to be known.
     await container.setProps({ ...Object.fromEntries(final), ...(label !== undefined && { label }) });
+    if (this.hasS3Grants && label !== undefined) {
+      const remedy = `daos s3 reinstate ${this.pool.label ?? this.pool.uuid} ${label}`;
+      this.options.notice(`its S3 grants and lifecycle rules are suspended, and its denials hold; to put them in force, run: ${remedy}`);
+    }
     return { uuid: container.uuid, label, end: this.end };
   }
 
@@ -124,10 +134,8 @@ class Importer {
     }
     const label = options.label(record.label);
     if (label !== undefined && (await pool.contList({ signal: scope.signal })).some((other) => other.label === label)) {
-      throw new ContextError(
-        `pool ${pool.label ?? pool.uuid} already has a container "${label}"; choose another label`,
-        new DaosError('EXIST'),
-      );
+      const remedy = label === KEYS_CONTAINER ? 'add these keys to it with "daos s3 reinstate POOL --keys FILE"' : 'choose another label';
+      throw new ContextError(`pool ${pool.label ?? pool.uuid} already has a container "${label}"; ${remedy}`, new DaosError('EXIST'));
     }
     const props = { ...record.props, ...options.props };
     const uuid = (this.uuid = options.uuid ?? uuidGenerate());

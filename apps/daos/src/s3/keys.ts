@@ -1,28 +1,57 @@
 import { userInfo } from 'node:os';
+import { addAbortSignal } from 'node:stream';
 
 import type { Pool } from '@daos/client';
 import { isDaosError, isLabel } from '@daos/common';
-import { formatTable } from '@daos/control';
+import { formatTable, readTextFile } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
-import { AccessKeys, lookUpUser, type AccessKey, type Identity, type KeyLimits } from '@daos/s3/keys';
+import { shellExports } from '@daos/gurt/internal';
+import { AccessKeys, lookUpUser, type AccessKey, type Credentials, type Identity, type KeyLimits } from '@daos/s3/keys';
 
 import { failAs, withPool } from '../session.js';
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
+const SECRET_FILE_BYTES_MAX = 4096;
 const SCOPES_MAX = 100;
 
 /** `daos s3 create-key`. Its output can be sourced by a shell. */
 export async function runCreate(context: VerbContext): Promise<VerbResult> {
+  const key = await addKey(context);
+  context.io.print(shellExports({ AWS_ACCESS_KEY_ID: key.id, AWS_SECRET_ACCESS_KEY: key.secret }));
+  return { json: { ...describe(key), secret_access_key: key.secret } };
+}
+
+/** `daos s3 import-key`. The secret is no argument, because other users can read those. */
+export async function runImport(context: VerbContext): Promise<VerbResult> {
+  const { secretFile } = context.options as { secretFile?: string };
+  if (secretFile === undefined && process.stdin.isTTY) throw new Error('pipe the secret key to this command, or add --secret-file');
+  const secret = secretFile === undefined ? await firstLine(context.signal) : readTextFile(secretFile, SECRET_FILE_BYTES_MAX);
+  const key = await addKey(context, { id: context.args[1] ?? '', secret: secret.trim() });
+  context.io.print(`Imported access key ${key.id} for user ${key.identity.user}\n`);
+  return { json: describe(key) };
+}
+
+/** Of standard input. */
+async function firstLine(signal: AbortSignal): Promise<string> {
+  let text = '';
+  for await (const chunk of addAbortSignal(signal, process.stdin).setEncoding('utf8')) {
+    text += String(chunk);
+    if (text.includes('\n') || text.length > SECRET_FILE_BYTES_MAX) break;
+  }
+  return text.split('\n', 1).join('');
+}
+
+async function addKey(context: VerbContext, chosen?: Credentials): Promise<AccessKey> {
   const [limits, identity] = [limitsOf(context), await identityOf(context)];
   const create = async (pool: Pool): Promise<AccessKey> => {
     await using keys = await AccessKeys.open(pool, { create: true });
-    return await keys.create(identity, limits);
+    const known = chosen && (await keys.find(chosen.id));
+    const terms = (key: Omit<AccessKey, 'createdMs'>): string =>
+      JSON.stringify([key.secret, key.identity.user, key.identity.uid, key.limits ?? {}]);
+    // A script that sets a system up can run again.
+    return known && terms(known) === terms({ ...chosen, identity, limits }) ? known : await keys.create(identity, limits, chosen);
   };
-  const key = await withPool(context, context.args[0], { mode: 'rw' }, (pool) =>
-    create(pool).catch(failAs('failed to create an access key')),
-  );
-  context.io.print(`export AWS_ACCESS_KEY_ID=${key.id}\nexport AWS_SECRET_ACCESS_KEY=${key.secret}\n`);
-  return { json: { ...describe(key), secret_access_key: key.secret } };
+  return withPool(context, context.args[0], { mode: 'rw' }, (pool) => create(pool).catch(failAs('failed to create an access key')));
 }
 
 /** `daos s3 list-keys`. */

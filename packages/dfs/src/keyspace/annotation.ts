@@ -2,7 +2,7 @@
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import { decodeOid, encodeOid, isDirectory, littleEndian, type Inode } from '../layout.js';
-import { Access, permits, type Permissions, type User } from '../rules/access.js';
+import { Access, isStuck, permits, type Permissions, type User } from '../rules/access.js';
 import { effectiveTimes, type Times } from '../stat.js';
 import type { Entry } from './entries.js';
 
@@ -24,6 +24,8 @@ export interface KeyInfo extends ContentVersion {
   readonly mtimeNs: bigint;
   /** Of the last change of content, name or attributes. Users cannot set it. */
   readonly ctimeNs: bigint;
+  /** The latest change of the name or attributes of one of its directories, except the root. A move of any of them gives it this key. */
+  readonly pathCtimeNs: bigint;
   readonly uid: number;
   readonly file: Permissions;
   /** The directories of the key, from the root down. */
@@ -35,6 +37,12 @@ export interface KeyInfo extends ContentVersion {
 
 export function canRead(user: User, { file, above }: KeyInfo): boolean {
   return permits(user, file, Access.READ) && above.every((directory) => permits(user, directory, Access.SEARCH));
+}
+
+export function canRemove(user: User, { file, above }: KeyInfo): boolean {
+  const parent = above.at(-1);
+  const isReached = above.every((directory) => permits(user, directory, Access.SEARCH));
+  return isReached && parent !== undefined && permits(user, parent, Access.WRITE) && !isStuck(user, parent, file);
 }
 
 export function encodeAnnotation({ oid, size, epoch }: ContentVersion, payload: Uint8Array): Buffer {
@@ -66,7 +74,10 @@ export function annotationOfCopy(bytes: Buffer, inode: Inode, times: Times, epoc
 export const NO_CONTENT = { size: 0n, maxEpoch: 0n } as const;
 
 /** Where an entry was found. */
-export type Location = Pick<KeyInfo, 'key' | 'above'>;
+export interface Location {
+  readonly key: string;
+  readonly above: readonly Entry[];
+}
 
 export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch }: { size: bigint; maxEpoch: Epoch }): KeyInfo {
   const { inode } = entry;
@@ -79,6 +90,7 @@ export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch 
     epoch: maxEpoch,
     mtimeNs: isDirectory(inode) ? ctimeNs : mtimeNs,
     ctimeNs,
+    pathCtimeNs: above.reduce((latest, { inode: parent }, depth) => (depth > 0 && parent.ctimeNs > latest ? parent.ctimeNs : latest), 0n),
     uid: inode.uid,
     file: entry,
     above,

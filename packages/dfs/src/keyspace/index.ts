@@ -1,7 +1,8 @@
-export { canRead, type KeyInfo } from './annotation.js';
+export { canRead, canRemove, type KeyInfo } from './annotation.js';
 export { KEY_BYTES_MAX } from './key.js';
-export { Keyspace, type OpenKey } from './keyspace.js';
+export { INLINE_BYTES_MAX, Keyspace, collect, type OpenKey } from './keyspace.js';
 export type { ListRequest, ListResult } from './listing.js';
 export type { User } from '../rules/access.js';
-export { exposureOfCopy, type Condition, type Exposure } from './publish.js';
+export { exposureOfAll, exposureOfCopy, type Exposure } from './exposure.js';
+export type { Condition } from './publish.js';
 export type { Part, Upload } from './upload_records.js';

@@ -11,11 +11,12 @@ import { Access, requireAccess, type User } from '../rules/access.js';
 import { decodeAnnotation, encodeAnnotation, type KeyInfo, type Location } from './annotation.js';
 import { BLOCK_BYTES, readBlocks, type Chunks } from './blocks.js';
 import { FILE_IODS, Xattr, kindOf, type Entry } from './entries.js';
+import { exposedMode, type Exposure } from './exposure.js';
 import { parseKey, type KeyPath } from './key.js';
 import { ListingPage, type ListRequest, type ListResult } from './listing.js';
 import { NameIndex } from './name_index.js';
 import { Paths, type Walk } from './paths.js';
-import { Publisher, currentInfo, exposedMode, type Condition, type Exposure, type Publication } from './publish.js';
+import { Publisher, currentInfo, type Condition, type Publication } from './publish.js';
 import { VersionReader } from './reader.js';
 import { Remover } from './removal.js';
 import { stage, type Staged } from './unnamed.js';
@@ -23,7 +24,7 @@ import type { Part, Upload } from './upload_records.js';
 import { Uploads, type PartSource } from './uploads.js';
 
 /** Content up to this size, and up to one chunk, is stored by the commit that names it. */
-const INLINE_BYTES_MAX = 256 * 1024;
+export const INLINE_BYTES_MAX = 256 * 1024;
 
 /** One version of a key. Close it. */
 export interface OpenKey {
@@ -47,7 +48,7 @@ export interface PutRequest {
   /** The exact length of `data`, if it is known. If reading `data` throws, nothing is stored. */
   readonly size: number | undefined;
   /** A chunk is not used after the next one was requested. */
-  readonly data: AsyncIterable<Uint8Array>;
+  readonly data: AsyncIterable<Uint8Array> | Buffer;
   /** Called when all data has been read. */
   readonly annotation: () => Uint8Array;
   readonly condition?: Condition | undefined;
@@ -145,8 +146,8 @@ export class Keyspace {
       throw new DfsError('EINVAL', 'put', key, 'a key that ends in "/" is a directory: it has no data');
     const store = async (source: Chunks): Promise<void> =>
       stage(this.fs, await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
-    if (size === undefined || size > INLINE_BYTES_MAX) return store(data);
-    const content = await collect(data, size);
+    if (size === undefined || size > INLINE_BYTES_MAX) return store(Buffer.isBuffer(data) ? [data] : data);
+    const content = Buffer.isBuffer(data) ? data : await collect(data, size);
     if (request.path.isDirectory) return this.paths.change((walk, change) => this.publisher.directory(walk, change, request, annotation()));
     const isStored = await this.paths.change(async (walk, change) => {
       const { directory } = await walk.to(request.path.parents, user, key);
@@ -177,14 +178,14 @@ export class Keyspace {
       const { mode, uid } = entry.inode;
       const isOwner = user.uid === 0 || user.uid === uid;
       if (!exposure || !isOwner) requireAccess(user, entry, Access.WRITE, key);
-      if (!isOwner && exposedMode(mode, exposure) !== mode)
+      if (!isOwner && exposedMode(entry, exposure) !== mode)
         throw new DfsError('EACCES', 'chmod', key, `only uid ${uid} can change its mode`);
       const info = await currentInfo(this.fs, location, entry, tx);
       if (!info) return undefined;
       const value = encodeAnnotation(info, update(info));
       const ofFile = {
         ...(setsTime && { mtimeNs: nowNs(), objectHlc: info.epoch }),
-        ...(exposure && { mode: exposedMode(mode, exposure) }),
+        ...(exposure && { mode: exposedMode(entry, exposure) }),
       };
       await entryChange(tx, entry.holder, entry.dkey, { ctimeNs: nowNs(), ...(!path.isDirectory && ofFile) }, [[Xattr.annotation, value]]);
       return info;
@@ -311,7 +312,8 @@ async function find(walk: Walk, path: KeyPath, user: User, link?: ArrayLink): Pr
   return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
 }
 
-async function collect(data: AsyncIterable<Uint8Array>, size: number): Promise<Buffer> {
+/** `size` is the exact length of `data`. */
+export async function collect(data: AsyncIterable<Uint8Array>, size: number): Promise<Buffer> {
   const content = Buffer.allocUnsafe(size);
   let length = 0;
   for await (const chunk of data) {

@@ -16,7 +16,7 @@ const DIRECTORIES_CACHED_MAX = 4096;
 /** A lease covers 1 KiB of values, which a long ACL exceeds. */
 const LEASED_BYTES_MAX = 768;
 
-/** A directory as it was last read. Its annotation may be out of date; the rest is covered by `guard`. */
+/** A directory as it was last read. Its annotation and times may be out of date; the rest is covered by `guard`. */
 export class Directory {
   readonly object: DaosObject;
   readonly guard: readonly UpdateIod[];
@@ -126,7 +126,8 @@ export class Walk {
   /** An unchanged directory keeps its lease. */
   private remember(path: ByteString, entry: Entry): Directory {
     const cached = this.cache.get(path);
-    if (cached && objectIdEquals(cached.entry.holder.oid, entry.holder.oid) && cached.matches(entry)) return cached;
+    const isSame = cached?.entry.inode.ctimeNs === entry.inode.ctimeNs && objectIdEquals(cached.entry.holder.oid, entry.holder.oid);
+    if (isSame && cached.matches(entry)) return cached;
     const directory = new Directory(this.fs, entry);
     this.cache.set(path, directory);
     return directory;
@@ -158,8 +159,8 @@ export class Paths {
     });
   }
 
-  /** EBUSY while the keyspace is closed. */
-  async change<T>(make: (walk: Walk, change: Change) => Promise<T>): Promise<T> {
+  /** EBUSY while the keyspace is closed. Without `usesCache`, the times of the directories are current too. */
+  async change<T>(make: (walk: Walk, change: Change) => Promise<T>, usesCache = true): Promise<T> {
     const walks: Walk[] = [];
     let committed: Walk | undefined;
     const run = (mayAssume: boolean): Promise<T> =>
@@ -176,7 +177,7 @@ export class Paths {
         return result;
       });
     try {
-      const result = await run(true).catch((error: unknown) => {
+      const result = await run(usesCache).catch((error: unknown) => {
         // No commit has checked the assumptions behind this refusal.
         if (error instanceof DaosError || !walks.at(-1)?.mayAssume) throw error;
         return run(false);

@@ -8,10 +8,11 @@ import { S_IFDIR, S_IFREG, S_ISGID, S_ISUID } from '../layout.js';
 import type { Change } from '../names/change.js';
 import { writeWhole } from '../names/create.js';
 import { dropNamed } from '../names/hard_link.js';
-import { Access, requireAccess, requireRemovable, type Permissions, type User } from '../rules/access.js';
+import { Access, requireAccess, requireRemovable, type User } from '../rules/access.js';
 import { asParent, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
 import { AnnotationOffset, NO_CONTENT, encodeAnnotation, implicitMark, infoOf, type KeyInfo, type Location } from './annotation.js';
 import { Xattr, kindOf, type Entry } from './entries.js';
+import { exposedMode, mayOwn, type Exposure } from './exposure.js';
 import type { ByteString, KeyPath } from './key.js';
 import type { Reached, Walk } from './paths.js';
 import { EMPTY_DIRECTORIES_MAX, emptyDirectoriesBelow, type Subdirectory } from './trees.js';
@@ -21,21 +22,6 @@ const UMASK = 0o022;
 
 /** Throws unless the key may be changed. It is evaluated in the transaction of the change, perhaps more than once. */
 export type Condition = (current: KeyInfo | undefined) => void;
-
-/** Permission bits of group and others that a file must have, and must not have. */
-export interface Exposure {
-  readonly granted: number;
-  readonly denied: number;
-}
-
-/** Classes of users who cannot read a file get no access to its copy. The group bits of a file with an ACL are only its mask. */
-export function exposureOfCopy({ inode: { mode }, acl }: Permissions): Exposure {
-  return { granted: 0, denied: mode & 0o004 ? 0 : mode & 0o040 && !acl ? 0o007 : 0o077 };
-}
-
-export function exposedMode(mode: number, exposure: Exposure | undefined): number {
-  return exposure ? (mode & ~exposure.denied) | exposure.granted : mode;
-}
 
 export interface Publication {
   readonly path: KeyPath;
@@ -95,9 +81,7 @@ export class Publisher {
     const tree = isOtherKind ? await this.removableTree(walk, { entry: found, parent: directory.entry }, user, key) : [];
     const existing = isOtherKind ? undefined : found;
     requireAccess(user, existing ?? directory.entry, Access.WRITE, key);
-    // Only its owner can change the mode of a file; another user can put a file of their own in its place.
-    const needsOwner = existing && !path.isDirectory && exposedMode(existing.inode.mode, exposure) !== existing.inode.mode;
-    const model = needsOwner && user.uid !== 0 && user.uid !== existing.inode.uid ? undefined : existing;
+    const model = existing && (path.isDirectory || keepsOwner(existing, user, exposure)) ? existing : undefined;
     // The other names keep the old content, so this amounts to removing a name.
     if (existing && (!model || (existing.inode.linkCount ?? 1) > 1)) requireRemovable(user, directory.entry, existing, key);
     condition?.(await currentInfo(this.fs, { key, above }, existing, walk.tx));
@@ -119,13 +103,10 @@ export class Publisher {
     const isStaged = 'handOver' in content;
     const oid = isStaged ? content.oid : await this.fs.newOid(parent.inode, { isFile: true, name, bytes: content.length });
     const made = entryFor(this.fs, parent, model ? replacing(model) : creationBy(request.user, S_IFREG | 0o666), oid);
-    const inode = {
-      ...made.inode,
-      mode: exposedMode(made.inode.mode, request.exposure),
-      ...(isStaged && { chunkSize: content.chunkSize }),
-    };
-    const entry = { inode, target: undefined, xattrs: new Map(made.xattrs) };
-    if (model?.acl) entry.xattrs.set(Xattr.acl, model.acl);
+    const xattrs = new Map(made.xattrs);
+    if (model?.acl) xattrs.set(Xattr.acl, model.acl);
+    const mode = exposedMode({ inode: made.inode, acl: xattrs.get(Xattr.acl) }, request.exposure);
+    const entry = { inode: { ...made.inode, mode, ...(isStaged && { chunkSize: content.chunkSize }) }, target: undefined, xattrs };
     entry.xattrs.set(Xattr.annotation, encodeAnnotation(isStaged ? content : { oid, size: content.length, epoch: 0n }, annotation));
     const isWritten = !isStaged && content.length > 0;
     if (isStaged) await content.handOver(tx);
@@ -177,6 +158,12 @@ export class Publisher {
     await entryWrite(tx, parent.object, Buffer.from(name, 'latin1'), { ...entry, xattrs });
     return { object: this.fs.openDirectoryObject(oid), ...asParent(entry) };
   }
+}
+
+/** Only its owner can change the mode of a file, and a copy must not belong to a new reader. The user then puts their own file in its place. */
+function keepsOwner(file: Entry, user: User, exposure: Exposure | undefined): boolean {
+  const { uid, mode } = file.inode;
+  return uid === user.uid || (mayOwn(uid, exposure) && (user.uid === 0 || exposedMode(file, exposure) === mode));
 }
 
 function entryFor(fs: FileSystem, parent: Parent, creation: Creation, oid: ObjectId): WholeEntry {

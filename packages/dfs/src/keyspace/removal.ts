@@ -47,7 +47,7 @@ export class Remover {
         await entryChange(change.tx, entry.holder, entry.dkey, {}, xattrs);
       }
       return directory;
-    });
+    }, condition === undefined);
     await this.prune(parent, path.parents, user);
   }
 

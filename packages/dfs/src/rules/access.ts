@@ -38,8 +38,13 @@ export function requireAccess(user: User, entry: Permissions, wanted: number, pa
 
 export function requireRemovable(user: User, directory: Permissions, entry: Permissions, path: string): void {
   requireAccess(user, directory, Access.WRITE, path);
-  if ((directory.inode.mode & S_ISVTX) === 0 || [0, directory.inode.uid, entry.inode.uid].includes(user.uid)) return;
+  if (!isStuck(user, directory, entry)) return;
   throw new DfsError('EACCES', 'access', path, `the directory is sticky, and the entry belongs to uid ${entry.inode.uid}`);
+}
+
+/** The directory's sticky bit keeps the user from removing the entry. */
+export function isStuck({ uid }: User, directory: Permissions, entry: Permissions): boolean {
+  return (directory.inode.mode & S_ISVTX) !== 0 && ![0, directory.inode.uid, entry.inode.uid].includes(uid);
 }
 
 /** The mode that a file keeps after a write or a chown: it loses setuid, and setgid if its group may execute it. */

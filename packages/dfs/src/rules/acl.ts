@@ -52,6 +52,16 @@ export function aclGrants(acl: Buffer, file: { mode: number; gid: number }, uid:
   return ofGroups.length > 0 ? ofGroups.some(grants) : grants(file.mode);
 }
 
+/** The users and groups that an ACL names. */
+export function aclIds(acl: Buffer): { uids: number[]; gids: number[] } {
+  const ids = { uids: [] as number[], gids: [] as number[] };
+  for (let at = HEADER_BYTES; at < acl.length; at += ENTRY_BYTES) {
+    const tag = acl.readUInt16LE(at);
+    if (tag === Tag.USER || tag === Tag.GROUP) (tag === Tag.USER ? ids.uids : ids.gids).push(acl.readUInt32LE(at + 4));
+  }
+  return ids;
+}
+
 /** The offsets of the entries that stand for the owner, group and other bits of the mode. */
 function modeEntries(acl: Buffer): (number | undefined)[] {
   const offsets = new Map<number, number>();

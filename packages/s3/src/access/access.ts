@@ -1,17 +1,17 @@
-// Who may do what in a bucket. The key's limits and the policy's denials refuse a request. Otherwise it runs as one of its *actors*: a user
-// who has delegated the action, or the caller. The container's ACL and the file modes then apply to that user.
+// Who may do what in a bucket. The key's limits and the policy's denials refuse a request. Otherwise it runs as one of its *actors*: the
+// caller, or else a user who has delegated the action. The container's ACL and the file modes then apply to that user.
 import { Permission } from '@daos/common';
 import { canRead, type KeyInfo } from '@daos/dfs/keyspace';
 
 import { meetsNeed, unmetNeed, type Bucket } from '../buckets/bucket.js';
 import type { Settings } from '../buckets/settings.js';
 import { S3Error, toS3Error } from '../errors.js';
-import type { Exchange } from '../http/exchange.js';
 import type { ObjectRecord } from '../object_record.js';
 import type { Call } from '../operations/call.js';
 import { NEED_OF, isOnObject, type Action } from './actions.js';
-import type { Identity } from './identity.js';
-import { limitsAllow } from './key_limits.js';
+import { factsOf, type UploadFacts } from './facts.js';
+import { SUPERUSER, type Identity } from './identity.js';
+import { isLimited, limitsAllow } from './key_limits.js';
 import type { Policy } from './policy.js';
 import type { Facts } from './policy_conditions.js';
 
@@ -23,7 +23,20 @@ export type Audience = 'public-read' | 'authenticated-read';
 
 /** No policy can keep the container's owner from repairing it. */
 const POLICY_ACTIONS: readonly Action[] = ['GetBucketPolicy', 'PutBucketPolicy', 'DeleteBucketPolicy'];
+/** Each would let a limited key lift a restriction, or act beyond its limits and its lifetime. */
+const ADMINISTRATION: readonly Action[] = [
+  'PutBucketPolicy',
+  'DeleteBucketPolicy',
+  'PutBucketPublicAccessBlock',
+  'PutBucketAcl',
+  'PutLifecycleConfiguration',
+];
 const LIST_ACTIONS: readonly Action[] = ['ListBucket', 'ListBucketMultipartUploads'];
+
+export interface Acls {
+  readonly pool: Policy;
+  readonly container: Policy;
+}
 
 export function mayUsePool(pool: Policy, identity: Identity): boolean {
   return (pool.permissionsOf(identity) & (Permission.READ | Permission.GET_PROP)) !== 0;
@@ -36,18 +49,29 @@ export class Access {
   private constructor(
     private readonly call: Call,
     private readonly bucket: Bucket,
-    private readonly acls: { readonly pool: Policy; readonly container: Policy },
+    readonly acls: Acls,
     readonly settings: Settings,
+    upload: UploadFacts | undefined,
   ) {
-    this.facts = factsOf(call.exchange, call.caller.identity);
+    this.facts = factsOf(call.exchange, call.caller.identity, upload);
   }
 
   static async of(call: Call, bucket: Bucket): Promise<Access> {
     const [pool, container, settings] = await Promise.all([call.buckets.policy.get(), bucket.policy.get(), bucket.settings.get()]);
-    return new Access(call, bucket, { pool, container }, settings);
+    const { key, query } = call.exchange.target;
+    const uploadId = settings.policy && query.get('uploadId');
+    const upload = uploadId === undefined ? undefined : await bucket.keyspace.findUpload(key, uploadId, SUPERUSER);
+    return new Access(call, bucket, { pool, container }, settings, upload && (JSON.parse(upload.note) as { facts?: UploadFacts }).facts);
   }
 
-  /** In the order in which they are tried. Each may perform all of the actions. */
+  /** The container's ACL admits the user, or the policy names them. */
+  isSharedWith(identity: Identity): boolean {
+    const { policy } = this.settings;
+    const isDelegate = policy?.grantor && this.aclsAllow(policy.grantor, 'ListBucket') && policy.value.sharesWith(identity);
+    return isDelegate === true || this.aclsAllow(identity, 'ListBucket');
+  }
+
+  /** In the order in which they are tried: the caller first, so that a grant changes nothing that worked without it. Each may perform all of the actions. */
   actors(actions: readonly Action[], key: string): Identity[] {
     if (actions.some((action) => this.refusal(action, key) !== undefined)) return [];
     const { identity } = this.call.caller;
@@ -55,7 +79,7 @@ export class Access {
     const isPublic = this.call.allowsAnonymous && !block.RestrictPublicBuckets;
     const isByPolicy = policy && actions.every((action) => policy.value.allows({ identity, action, key, facts: this.facts }, isPublic));
     const isByAcl = acl && this.isIn(acl.value) && actions.every((action) => LIST_ACTIONS.includes(action));
-    const actors = [isByPolicy ? policy.grantor : undefined, isByAcl ? acl.grantor : undefined, identity]
+    const actors = [identity, isByPolicy ? policy.grantor : undefined, isByAcl ? acl.grantor : undefined]
       .filter((actor) => actor !== undefined)
       .filter((actor) => actions.every((action) => this.aclsAllow(actor, action)))
       .filter(({ user }, i, all) => all.findIndex((other) => other.user === user) === i);
@@ -112,19 +136,26 @@ export class Access {
   private refusal(action: Action, key: string): string | undefined {
     const { exchange, caller } = this.call;
     const { identity, limits } = caller;
-    const { label, ownership } = this.acls.container;
+    const { label } = this.acls.container;
     const isWrite = NEED_OF[action] !== 'read';
     if (isWrite && !identity) return 'Anonymous requests can only read.';
     const isListing = LIST_ACTIONS.includes(action) && exchange.method !== 'HEAD';
     const prefix = isOnObject(action) ? key : isListing ? (exchange.query.get('prefix') ?? '') : isWrite ? '' : undefined;
     if (!limitsAllow(limits, { bucket: label, prefix, isWrite })) return `The limits of the access key do not allow s3:${action} here.`;
-    const isRepair = identity && POLICY_ACTIONS.includes(action) && ownership.user === `${identity.user}@`;
+    if (isLimited(limits) && this.isAdministration(action)) return `s3:${action} needs an access key without limits.`;
+    const isRepair = identity && !isLimited(limits) && POLICY_ACTIONS.includes(action) && this.acls.container.isOwner(identity);
     if (!isRepair && this.settings.policy?.value.denies({ identity, action, key, facts: this.facts })) {
       return `The policy of bucket ${label} denies s3:${action}.`;
     }
     return isWrite && !this.bucket.keyspace.isWritable
       ? `Bucket ${label} is read-only: its ACL does not let the gateway write.`
       : undefined;
+  }
+
+  /** A bucket that is deleted and created again has lost its restrictions. */
+  private isAdministration(action: Action): boolean {
+    const { policy, block } = this.settings;
+    return ADMINISTRATION.includes(action) || (action === 'DeleteBucket' && (policy !== undefined || Object.values(block).includes(true)));
   }
 
   private aclsAllow(actor: Identity, action: Action): boolean {
@@ -136,34 +167,4 @@ export class Access {
     if (this.settings.block.IgnorePublicAcls) return false;
     return audience === 'public-read' ? this.call.allowsAnonymous : this.call.caller.identity !== undefined;
   }
-}
-
-function factsOf(exchange: Exchange, identity: Identity | undefined): Facts {
-  const { socket, headers } = exchange.request;
-  return (key) => {
-    switch (key) {
-      case 'aws:currenttime':
-        return new Date().toISOString();
-      case 'aws:epochtime':
-        return String(Math.floor(Date.now() / 1000));
-      case 'aws:referer':
-        return headers.referer;
-      case 'aws:securetransport':
-        return String('encrypted' in socket);
-      case 'aws:sourceip':
-        return exchange.client;
-      case 'aws:useragent':
-        return headers['user-agent'];
-      case 'aws:username':
-        return identity?.user;
-      case 's3:delimiter':
-      case 's3:max-keys':
-      case 's3:prefix':
-        return exchange.query.get(key.slice('s3:'.length));
-      case 's3:x-amz-acl':
-        return exchange.header('x-amz-acl')?.toLowerCase();
-      default:
-        return exchange.header(key.slice('s3:'.length));
-    }
-  };
 }

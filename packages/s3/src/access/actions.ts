@@ -63,6 +63,16 @@ export const ACTIONS_BY_NAME: ReadonlyMap<string, Action> = new Map([
   ['GetObjectVersionAttributes', 'GetObject'],
 ]);
 
+/** Actions of S3 and MinIO that the gateway refuses whatever a policy says. A policy may name them beside others. */
+export const UNPERFORMED_ACTIONS: readonly string[] = [
+  ...['PutObjectRetention', 'PutObjectLegalHold', 'BypassGovernanceRetention', 'PutBucketObjectLockConfiguration', 'RestoreObject'],
+  ...['GetObjectTorrent', 'GetObjectVersionTorrent', 'GetObjectVersionForReplication', 'ObjectOwnerOverrideToBucketOwner'],
+  ...['ReplicateObject', 'ReplicateDelete', 'ReplicateTags', 'DeleteBucketWebsite', 'ListenBucketNotification'],
+  ...['Logging', 'Notification', 'OwnershipControls', 'RequestPayment', 'Versioning', 'Website'].map((name) => `PutBucket${name}`),
+  ...['Accelerate', 'Encryption', 'Replication'].map((name) => `Put${name}Configuration`),
+  ...['Analytics', 'IntelligentTiering', 'Inventory', 'Metrics'].flatMap((name) => [`Get${name}Configuration`, `Put${name}Configuration`]),
+];
+
 export function isOnObject(action: Action): boolean {
   return action in OBJECT_NEEDS;
 }

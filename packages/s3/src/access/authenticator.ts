@@ -4,7 +4,7 @@ import { S3Error, notImplemented } from '../errors.js';
 import { Expiring } from '../expiring.js';
 import type { Exchange } from '../http/exchange.js';
 import type { Claim } from './claim.js';
-import { lookUpUser, type Identity } from './identity.js';
+import { isHostGroup, isPrincipal, lookUpUser, type Identity, type Principal } from './identity.js';
 import type { KeyLimits } from './key_limits.js';
 import type { AccessKey, AccessKeys } from './keys.js';
 import { headerClaimV2, queryClaimV2 } from './signature_v2.js';
@@ -23,12 +23,15 @@ export interface Caller {
   readonly chain: SignatureChain | undefined;
 }
 
+/** Undefined for a user who has never had one. */
+type Account = Identity | 'deleted' | undefined;
+
 const ANONYMOUS: Caller = { keyId: undefined, identity: undefined, limits: {}, chain: undefined };
 
 /** Finds the user behind a request. */
 export class Authenticator {
   private readonly keys = new LruMap<string, Expiring<AccessKey | undefined>>(CACHED_MAX);
-  private readonly users = new LruMap<string, Expiring<Identity | undefined>>(CACHED_MAX);
+  private readonly users = new LruMap<string, Expiring<Account>>(CACHED_MAX);
 
   constructor(private readonly store: AccessKeys) {}
 
@@ -41,14 +44,43 @@ export class Authenticator {
     if (limits.expiresMs !== undefined && Date.now() >= limits.expiresMs) {
       throw new S3Error('InvalidAccessKeyId', `The access key expired at ${new Date(limits.expiresMs).toISOString()}.`);
     }
-    return { keyId: key.id, identity: await this.current(key.identity), limits, chain };
+    const identity = await this.current(key.identity);
+    if (!identity) throw new S3Error('InvalidAccessKeyId', `The gateway's host no longer has the account of user ${key.identity.user}.`);
+    return { keyId: key.id, identity, limits, chain };
   }
 
-  /** Group memberships change, so this host's view of a user has precedence over the recorded one. */
-  async current(recorded: Identity): Promise<Identity> {
-    const { user, uid } = recorded;
-    const current = await cached(this.users, user, () => new Expiring(() => lookUpUser(user), USER_TTL_MS));
-    return current?.uid === uid ? current : recorded;
+  /** Group memberships change, so this host's view of a user has precedence over the recorded one. Undefined for a deleted account. */
+  async current(recorded: Identity): Promise<Identity | undefined> {
+    const account = await cached(
+      this.users,
+      `${recorded.uid}:${recorded.user}`,
+      () => new Expiring(() => this.accountOf(recorded), USER_TTL_MS),
+    );
+    return account === 'deleted' ? undefined : (account ?? recorded);
+  }
+
+  /** Keys of earlier releases do not record whether their users have accounts, and some may not be used again before one is deleted. */
+  async recordAccounts(): Promise<void> {
+    for (const { identity } of await this.store.list()) await this.current(identity);
+  }
+
+  /** The first of these that no request can have: neither a key nor this host knows it. */
+  async firstUnknown(principals: readonly Principal[]): Promise<Principal | undefined> {
+    const known = principals.length > 0 ? (await this.store.list()).map(({ identity }) => identity) : [];
+    for (const principal of principals) {
+      const { kind, name } = principal;
+      if (known.some((identity) => isPrincipal(identity, principal))) continue;
+      if (!(kind === 'user' ? (await lookUpUser(name))?.user === name : await isHostGroup(name))) return principal;
+    }
+    return undefined;
+  }
+
+  private async accountOf(recorded: Identity): Promise<Account> {
+    const account = await lookUpUser(recorded.user);
+    if (account?.uid !== recorded.uid) return (await this.store.hadAccount(recorded)) ? 'deleted' : undefined;
+    // A full pool must not hold up reads. The next lookup tries again.
+    this.store.recordAccount(recorded).catch(() => undefined);
+    return account;
   }
 }
 

@@ -8,6 +8,8 @@ import type { AccessKeys } from './keys.js';
 export interface Grant {
   readonly by: Identity;
   readonly seal: string;
+  /** The container of its subject, by which it can be verified in a copy. Grants from before 0.5.0 lack it. */
+  readonly container?: string | undefined;
 }
 
 /** What is granted: the UUID of the container, and texts that identify the setting. */
@@ -19,17 +21,21 @@ export class Grants {
 
   constructor(
     private readonly keys: AccessKeys,
-    private readonly authenticator: Authenticator,
+    readonly authenticator: Authenticator,
   ) {}
 
   async issue(by: Identity, subject: Subject): Promise<Grant> {
-    return { by, seal: (await this.sealOf(by, subject)).toString('hex') };
+    return { by, seal: (await this.sealOf(by, subject)).toString('hex'), container: subject[0] };
   }
 
-  /** The user as they are now; undefined when the grant was not issued for this subject. */
-  async grantorOf({ by, seal }: Grant, subject: Subject): Promise<Identity | undefined> {
+  /** The user as they are now; undefined when the grant was not issued for this subject, or their account was deleted. */
+  async grantorOf(grant: Grant, subject: Subject): Promise<Identity | undefined> {
+    return (await this.isSealed(grant, subject)) ? this.authenticator.current(grant.by) : undefined;
+  }
+
+  async isSealed({ by, seal }: Grant, subject: Subject): Promise<boolean> {
     const [given, expected] = [Buffer.from(seal, 'hex'), await this.sealOf(by, subject)];
-    return given.length === expected.length && timingSafeEqual(given, expected) ? this.authenticator.current(by) : undefined;
+    return given.length === expected.length && timingSafeEqual(given, expected);
   }
 
   private async sealOf({ user, uid, gid, gids, groups }: Identity, subject: Subject): Promise<Buffer> {

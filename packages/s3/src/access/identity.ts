@@ -12,6 +12,19 @@ export interface Identity extends User {
   readonly groups: readonly string[];
 }
 
+/** As a bucket policy names it. */
+export interface Principal {
+  readonly kind: 'user' | 'group';
+  readonly name: string;
+}
+
+export function isPrincipal({ user, groups }: Identity, { kind, name }: Principal): boolean {
+  return kind === 'user' ? user === name : groups.includes(name);
+}
+
+/** File modes do not apply to it. */
+export const SUPERUSER: User = { uid: 0, gid: 0, gids: [] };
+
 const LOOKUP_TIMEOUT_MS = 10_000;
 
 /** Asks the name service of this host. Undefined for an unknown user. */
@@ -31,4 +44,12 @@ export async function lookUpUser(user: string): Promise<Identity | undefined> {
     if (code === 1 || code === 'ENOENT') return undefined;
     throw new DaosError('MISC', `cannot look up user "${user}": ${String(error)}`, { cause: error });
   }
+}
+
+/** False too when the name service of this host cannot tell. */
+export function isHostGroup(name: string): Promise<boolean> {
+  return promisify(execFile)('getent', ['--', 'group', name], { timeout: LOOKUP_TIMEOUT_MS }).then(
+    ({ stdout }) => stdout.startsWith(`${name}:`),
+    () => false,
+  );
 }

@@ -18,3 +18,7 @@ export function limitsAllow({ scopes, isReadOnly }: KeyLimits, { bucket, prefix,
     scope === bucket || (scope.startsWith(`${bucket}/`) && (prefix === undefined || `${bucket}/${prefix}`.startsWith(scope)));
   return !(isWrite && isReadOnly) && (scopes?.some(covers) ?? true);
 }
+
+export function isLimited({ scopes, isReadOnly, expiresMs }: KeyLimits): boolean {
+  return (scopes ?? expiresMs) !== undefined || isReadOnly === true;
+}

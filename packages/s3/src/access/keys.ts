@@ -5,7 +5,7 @@ import type { Container, KvObject, Pool, PropValues } from '@daos/client';
 import { Cond, DaosError, isDaosError, principalIsValid } from '@daos/common';
 
 import { CONFIGURATION_TTL_MS } from '../expiring.js';
-import type { Identity } from './identity.js';
+import { lookUpUser, type Identity } from './identity.js';
 import type { KeyLimits } from './key_limits.js';
 
 export { lookUpUser, type Identity } from './identity.js';
@@ -18,7 +18,20 @@ const REDUNDANCY_FACTOR_MAX = 2;
 /** A key with limits has a version of its own, so that a gateway that would ignore them refuses it. */
 const Version = { UNLIMITED: 1, LIMITED: 2 } as const;
 const SEALING_SECRET = 'seal';
-const ID = /^DAOS[0-9A-F]{16}$/;
+const GENERATED_ID = /^DAOS[0-9A-F]{16}$/;
+/** Of the other names in the table, which earlier releases ignore. */
+const Prefix = { CHOSEN_KEY: 'key:', REVOKED: 'revoked:', ACCOUNT: 'account:' } as const;
+/** As in MinIO, but without the separators of signatures. */
+const ID = /^[\w.@+-]{3,128}$/;
+const SECRET = /^\P{C}{8,128}$/u;
+
+export type Credentials = Pick<AccessKey, 'id' | 'secret'>;
+
+/** DER_INVAL for credentials that a key cannot have. The message has neither: they may have been swapped. */
+export function checkCredentials({ id, secret }: Credentials): void {
+  if (!ID.test(id)) throw new DaosError('INVAL', 'an access key ID must have 3 to 128 letters, digits or the signs . _ @ + -');
+  if (!SECRET.test(secret)) throw new DaosError('INVAL', 'a secret key must have 8 to 128 printable characters');
+}
 
 export interface AccessKey {
   readonly id: string;
@@ -48,36 +61,71 @@ export class AccessKeys implements AsyncDisposable {
         });
       return open();
     });
+    return AccessKeys.of(container);
+  }
+
+  /** Takes over a handle, such as that of a restored copy. */
+  static async of(container: Container): Promise<AccessKeys> {
     return new AccessKeys(container, await container.kv('keys'));
   }
 
-  async create(identity: Identity, limits: KeyLimits = {}): Promise<AccessKey> {
+  /** DER_EXIST if a key has the `chosen` ID. */
+  async create(identity: Identity, limits: KeyLimits = {}, chosen?: Credentials): Promise<AccessKey> {
     const invalid = [identity.user, ...identity.groups].find((name) => name.includes('@') || !principalIsValid(`${name}@`));
     if (invalid !== undefined) throw new DaosError('INVAL', `"${invalid}" is not a valid user or group name`);
-    const id = `DAOS${randomBytes(8).toString('hex').toUpperCase()}`;
+    const { id, secret } = chosen ?? { id: `DAOS${randomBytes(8).toString('hex').toUpperCase()}`, secret: randomBytes(20).toString('hex') };
+    checkCredentials({ id, secret });
+    if ((await lookUpUser(identity.user))?.uid === identity.uid) await this.recordAccount(identity);
+    else await this.forgetAccount(identity);
     const isLimited = Object.values(limits).some((limit) => limit !== undefined);
-    const record = { secret: randomBytes(20).toString('hex'), identity, createdMs: Date.now(), ...(isLimited && { limits }) };
-    await this.table.put(id, JSON.stringify({ version: isLimited ? Version.LIMITED : Version.UNLIMITED, ...record }));
-    return { id, ...record };
+    const key = { id, secret, identity, createdMs: Date.now(), ...(isLimited && { limits }) };
+    await this.insert(key);
+    return key;
   }
 
   async find(id: string): Promise<AccessKey | undefined> {
-    const text = ID.test(id) ? await this.table.get(id, 'utf8') : undefined;
+    const text = ID.test(id) ? await this.table.get(nameOfKey(id), 'utf8') : undefined;
     return text === undefined ? undefined : decodeAccessKey(id, text);
   }
 
   /** Oldest first. */
   async list(): Promise<AccessKey[]> {
     const keys: (AccessKey | undefined)[] = [];
-    for await (const id of this.table.keys()) keys.push(await this.find(id.toString()));
+    for await (const name of this.table.keys()) {
+      const id = name.toString().replace(Prefix.CHOSEN_KEY, '');
+      if (nameOfKey(id) === name.toString()) keys.push(await this.find(id));
+    }
     return keys.filter((key) => key !== undefined).sort((a, b) => a.createdMs - b.createdMs);
   }
 
   /** When it returns, no gateway accepts a new request with the key. DER_NONEXIST for an unknown one. */
   async revoke(id: string): Promise<void> {
     if (!(await this.find(id))) throw new DaosError('NONEXIST', `there is no access key "${id}"`);
-    await this.table.remove(id);
+    await this.table.remove(nameOfKey(id));
+    await this.table.put(Prefix.REVOKED + id, '1').catch(unlessFull);
     await setTimeout(CONFIGURATION_TTL_MS);
+  }
+
+  /** Adds the keys of a backup that are neither here nor were revoked here, and returns them. */
+  async merge(backup: AccessKeys, { dryRun }: { readonly dryRun: boolean }): Promise<AccessKey[]> {
+    const added: AccessKey[] = [];
+    for (const key of await backup.list()) {
+      if ((await this.find(key.id)) ?? (await this.table.get(Prefix.REVOKED + key.id))) continue;
+      added.push(key);
+      if (dryRun) continue;
+      if (await backup.hadAccount(key.identity)) await this.recordAccount(key.identity);
+      await this.insert(key);
+    }
+    return added;
+  }
+
+  /** A host has known this user, so the recorded identity does not stand in for the account. */
+  async hadAccount(identity: Identity): Promise<boolean> {
+    return (await this.table.get(nameOfAccount(identity))) !== undefined;
+  }
+
+  async recordAccount(identity: Identity): Promise<void> {
+    if (!(await this.hadAccount(identity))) await this.table.put(nameOfAccount(identity), '1');
   }
 
   /** For the seals of grants. The first gateway that needs it creates it. */
@@ -94,6 +142,33 @@ export class AccessKeys implements AsyncDisposable {
   [Symbol.asyncDispose](): Promise<void> {
     return this.container.close();
   }
+
+  private async insert({ id, ...record }: AccessKey): Promise<void> {
+    const text = JSON.stringify({ version: record.limits ? Version.LIMITED : Version.UNLIMITED, ...record });
+    await this.table.put(nameOfKey(id), text, { flags: Cond.DKEY_INSERT }).catch((error: unknown) => {
+      throw isDaosError(error, 'EXIST') ? new DaosError('EXIST', `access key ${id} exists: revoke it, or choose another ID`) : error;
+    });
+  }
+
+  /** DER_EXIST if that would revive the keys of a deleted account. */
+  private async forgetAccount(identity: Identity): Promise<void> {
+    if (!(await this.hadAccount(identity))) return;
+    const old = (await this.list()).find((key) => nameOfAccount(key.identity) === nameOfAccount(identity));
+    if (old) throw new DaosError('EXIST', `user ${identity.user} had an account: revoke its keys first, such as ${old.id}`);
+    await this.table.remove(nameOfAccount(identity));
+  }
+}
+
+function nameOfKey(id: string): string {
+  return GENERATED_ID.test(id) ? id : Prefix.CHOSEN_KEY + id;
+}
+
+function nameOfAccount({ uid, user }: Identity): string {
+  return `${Prefix.ACCOUNT}${uid}:${user}`;
+}
+
+function unlessFull(error: unknown): void {
+  if (!isDaosError(error, 'NOSPACE')) throw error;
 }
 
 /** Every request depends on the keys, so they are replicated even in a pool whose containers have no redundancy by default. */

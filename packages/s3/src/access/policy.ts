@@ -40,6 +40,10 @@ export class Policy {
     return permissions;
   }
 
+  isOwner({ user }: Identity): boolean {
+    return this.ownership.user === `${user}@`;
+  }
+
   /** `letters` names the missing permissions as an ACL entry does. */
   denial({ user }: Identity, letters: string): S3Error {
     return new S3Error('AccessDenied', `The ACL of ${this.kind} ${this.label} does not grant "${letters}" to user ${user}.`);

@@ -1,7 +1,9 @@
 // The Condition element of a bucket policy.
 import { BlockList, isIP } from 'node:net';
+import { unescape } from 'node:querystring';
 
 import { S3Error } from '../errors.js';
+import type { Action } from './actions.js';
 import { glob, type Matcher } from './glob.js';
 
 /** In lowercase. */
@@ -86,9 +88,24 @@ export function compileCondition(operator: string, name: string, values: readonl
   const [isNegated, isOptional] = [NEGATED.test(operator), operator.endsWith('IfExists')];
   const compile = OPERATORS.get(operator.replace(NEGATED, '$1').replace(/IfExists$/, ''));
   if (!compile) throw malformedPolicy(`the condition operator "${operator}" is not supported`);
-  const tests = values.map(compile);
+  const tests = (key === 's3:x-amz-copy-source' ? values.flatMap(sourceSpellings) : values).map(compile);
   return (facts) => {
     const text = facts(key);
     return text === undefined ? isNegated || isOptional : tests.some((test) => test(text, facts)) !== isNegated;
   };
+}
+
+/** The actions whose requests can have a condition key. Undefined: all. */
+export function actionsWithKey(name: string): readonly Action[] | undefined {
+  const key = name.toLowerCase();
+  if (!key.startsWith('s3:')) return undefined;
+  if (!key.startsWith('s3:x-amz-')) return ['ListBucket', 'ListBucketMultipartUploads'];
+  // A copy reads its source with the same headers.
+  return ['PutObject', 'PutObjectAcl', 'PutObjectTagging', key === 's3:x-amz-acl' ? 'PutBucketAcl' : 'GetObject'];
+}
+
+/** The fact is `BUCKET/KEY`, decoded. A policy may spell it as any client's header does, or as a resource. */
+function sourceSpellings(value: string): string[] {
+  const source = value.replace(/^(\/|arn:aws:s3:::)/, '');
+  return [source, unescape(source)];
 }

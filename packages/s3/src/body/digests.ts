@@ -19,6 +19,14 @@ export interface Claims {
   verify(digests: Digests, sha256: string | undefined): void;
 }
 
+/** The data of a new object. */
+export interface Content {
+  readonly size: number | undefined;
+  readonly data: AsyncIterable<Buffer> | Buffer;
+  /** Valid after the data. */
+  readonly digests: Digests;
+}
+
 /** Data on its way to the store, and its digests once it has passed. */
 export class DigestedData {
   /** A chunk is valid until the next one is requested. */

@@ -79,10 +79,10 @@ export class Bucket {
     return this.store(name, checked(document));
   }
 
-  /** The setting will act on behalf of `by`. Undefined removes it. */
-  async configureAs(by: Identity, name: GrantedName, document: string | undefined): Promise<void> {
+  /** The setting will act on behalf of `by`. Undefined removes it. `named`: the label by which it knows its bucket. */
+  async configureAs(by: Identity, name: GrantedName, document: string | undefined, named?: string): Promise<void> {
     if (document === undefined) return this.store(name, undefined);
-    const { label } = await this.policy.get();
+    const label = named ?? (await this.policy.get()).label;
     const grant = await this.grants.issue(by, subjectOf(this.container.uuid, name, label, checked(document)));
     await this.store(name, encodeEnvelope(label, document, grant));
   }

@@ -1,3 +1,4 @@
+import { isIP } from 'node:net';
 import { setTimeout } from 'node:timers/promises';
 
 import type { Pool } from '@daos/client';
@@ -134,6 +135,13 @@ export class Buckets {
     if (hasUnnamedFiles) slot.usedMs = performance.now();
     else if (slot.users === 1 && performance.now() - slot.usedMs >= IDLE_MS) this.evict(slot);
   }
+}
+
+/** S3's rules, for a new bucket. */
+export function checkBucketName(name: string): void {
+  if (/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name) && !/\.[.-]|-\./.test(name) && !isIP(name) && isLabel(name)) return;
+  const rule = 'A bucket name has 3 to 63 lowercase letters, digits, dots and hyphens, and is neither an IP address nor a UUID.';
+  throw new S3Error('InvalidBucketName', rule);
 }
 
 function isBucketLabel(label: string): boolean {

@@ -1,27 +1,34 @@
-import { randomUUID } from 'node:crypto';
-
 import { objectIdEquals } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
-import type { KeyInfo, ListResult } from '@daos/dfs/keyspace';
+import { canRemove, type KeyInfo, type User } from '@daos/dfs/keyspace';
 import { errorMessage, forEachLimit, getLogger } from '@daos/gurt';
 
-import { mayUsePool } from '../access/access.js';
-import type { Identity } from '../access/identity.js';
 import { S3Error, toS3Error } from '../errors.js';
-import { recordOf } from '../object_record.js';
+import { asciiJson } from '../observer.js';
 import type { Bucket } from './bucket.js';
 import type { Buckets } from './buckets.js';
-import { expiryOf, isUploadExpired, type LifecycleRule } from './lifecycle.js';
+import { enforcerOf, expiringKeys, type Enforcer, type ExpiringKey } from './expiring_keys.js';
+import { isUploadExpired } from './lifecycle.js';
 
 const log = getLogger('s3');
 
 const PASSES_PER_DAY = 24;
 const INTERVAL_MS_MIN = 1000;
-const PAGE_KEYS = 256;
 const DELETES_IN_FLIGHT = 4;
 
+/** What the log says of a removal. */
+export interface ExpiryEvent {
+  readonly operation: 'ExpireObject' | 'ExpireUpload';
+  readonly bucket: string;
+  readonly key: string;
+  readonly rule?: string;
+  readonly size?: number;
+  /** In a second event, if the removal has failed after all. */
+  readonly error?: string;
+}
+
 /**
- * Applies lifecycle rules, as the user who has set them. Every gateway does so without coordination: a removal is conditional on the file
+ * Applies lifecycle rules. Every gateway does so without coordination: a removal is conditional on the file
  * being exactly as it was judged, so it does not matter who gets there first.
  */
 export class Expirer {
@@ -33,6 +40,8 @@ export class Expirer {
   constructor(
     private readonly buckets: Buckets,
     readonly dayMs: number,
+    /** Awaited before each removal, so that none goes unrecorded. */
+    private readonly record: (event: ExpiryEvent) => Promise<void>,
   ) {
     this.timer = setInterval(() => void this.visitAll(), Math.max(INTERVAL_MS_MIN, dayMs / PASSES_PER_DAY)).unref();
   }
@@ -62,7 +71,7 @@ export class Expirer {
         .use(label, (bucket) => this.expire(label, bucket), { isPassing: true })
         .catch((error: unknown) => {
           const isServed = !['NoSuchBucket', 'AccessDenied'].includes(toS3Error(error).code);
-          if (isServed) log.warn(`applying the lifecycle rules of bucket ${label}: ${errorMessage(error)}`);
+          if (isServed) log.error(`applying the lifecycle rules of bucket ${label}: ${errorMessage(error)}`);
         });
     }
   }
@@ -71,40 +80,53 @@ export class Expirer {
     const { keyspace } = bucket;
     const { lifecycle } = await bucket.settings.get();
     if (!lifecycle) return;
-    const { value: rules, grantor, document } = lifecycle;
-    const isInForce = async (user: Identity): Promise<boolean> =>
-      !this.isClosed &&
-      (await bucket.settings.get()).lifecycle?.document === document &&
-      mayUsePool(await this.buckets.policy.get(), user) &&
-      (await bucket.allows(user, 'write'));
-    if (!grantor || !keyspace.isWritable || !(await isInForce(grantor))) {
-      return log.warn(`the lifecycle rules of bucket ${label} are not applied: a user who may write to it must set them again`);
-    }
-    const listing = randomUUID();
-    let refused = 0;
-    const unlessRefused = (error: unknown): undefined => {
-      if (isDfsError(error, 'EACCES')) refused++;
-      else if (!isDfsError(error, 'ENOENT') && !(error instanceof S3Error)) throw error;
+    const enforcer = async (): Promise<Enforcer | undefined> => {
+      const [{ lifecycle: current }, pool, container] = await Promise.all([
+        bucket.settings.get(),
+        this.buckets.policy.get(),
+        bucket.policy.get(),
+      ]);
+      return !this.isClosed && current?.document === lifecycle.document ? enforcerOf(bucket, current, { pool, container }) : undefined;
     };
-    for (const upload of await keyspace.listUploads(grantor)) {
-      if (!isUploadExpired(rules, upload.key, upload.createdMs, Date.now(), this.dayMs) || !(await isInForce(grantor))) continue;
-      await keyspace.abortUpload(upload).catch(unlessRefused);
+    const { user, obstacle } = (await enforcer()) ?? {};
+    if (obstacle !== undefined) log.error(`the lifecycle rules of bucket ${label} are not in force: ${obstacle}`);
+    if (!user) return;
+    const isInForce = async (): Promise<boolean> => (await enforcer())?.user?.uid === user.uid;
+    for (const upload of await keyspace.listUploads(user)) {
+      if (!isUploadExpired(lifecycle.value, upload.key, upload.createdMs, Date.now(), this.dayMs) || !(await isInForce())) continue;
+      await this.recorded({ operation: 'ExpireUpload', bucket: label, key: upload.key }, () => keyspace.abortUpload(upload));
     }
-    for (const prefix of prefixesOf(rules)) {
-      for (let after: string | undefined = ''; after !== undefined && (await isInForce(grantor));) {
-        const page: ListResult | undefined = await keyspace
-          .list(grantor, { prefix, delimiter: '', after, limit: PAGE_KEYS, listing })
-          .catch(unlessRefused);
-        const expired = page?.keys.filter(
-          (info) => (expiryOf(rules, info, recordOf(info).tags, this.dayMs)?.timeMs ?? Infinity) <= Date.now(),
-        );
-        await forEachLimit(expired ?? [], DELETES_IN_FLIGHT, async (judged) => {
-          if (await isInForce(grantor)) await keyspace.remove(judged.key, grantor, unchanged(judged)).catch(unlessRefused);
-        });
-        after = page?.next;
-      }
+    const refused = { count: 0, example: '' };
+    for await (const page of expiringKeys(keyspace, lifecycle.value, this.dayMs)) {
+      if (!(await isInForce())) break;
+      await forEachLimit(page, DELETES_IN_FLIGHT, async (key) => {
+        if (key.timeMs > Date.now()) return;
+        if (!canRemove(user, key.info)) [refused.count, refused.example] = [refused.count + 1, key.info.key];
+        else if (await isInForce()) await this.remove(label, bucket, user, key);
+      });
     }
-    if (refused > 0) log.warn(`lifecycle rules of bucket ${label}: user ${grantor.user} may not remove ${refused} expired keys`);
+    if (refused.count === 0) return;
+    log.error(
+      `the lifecycle rules of bucket ${label} may not remove ${refused.count} expired keys, such as ${asciiJson(refused.example)}: ` +
+        "only those of the bucket's owner apply to the files of all users",
+    );
+  }
+
+  private remove(bucket: string, { keyspace }: Bucket, user: User, { info, rule }: ExpiringKey): Promise<void> {
+    const { key, size } = info;
+    return this.recorded({ operation: 'ExpireObject', bucket, key, rule: rule.id, size }, () =>
+      keyspace.remove(key, user, unchanged(info)),
+    );
+  }
+
+  private async recorded(event: ExpiryEvent, remove: () => Promise<void>): Promise<void> {
+    await this.record(event);
+    try {
+      await remove();
+    } catch (error) {
+      await this.record({ ...event, error: toS3Error(error).code });
+      if (!isDfsError(error, 'ENOENT', 'EACCES') && !(error instanceof S3Error)) throw error;
+    }
   }
 }
 
@@ -112,16 +134,9 @@ export class Expirer {
 export function unchanged(judged: KeyInfo): (current: KeyInfo | undefined) => void {
   return (current) => {
     const isSame =
-      current && objectIdEquals(current.oid, judged.oid) && current.epoch === judged.epoch && current.ctimeNs === judged.ctimeNs;
+      current &&
+      objectIdEquals(current.oid, judged.oid) &&
+      (['epoch', 'ctimeNs', 'pathCtimeNs'] as const).every((field) => current[field] === judged[field]);
     if (!isSame) throw new S3Error('PreconditionFailed', 'The object has changed since it was judged.');
   };
-}
-
-/** No key is listed twice. */
-function prefixesOf(rules: readonly LifecycleRule[]): string[] {
-  const prefixes: string[] = [];
-  for (const prefix of rules.flatMap((rule) => (rule.isEnabled && (rule.days ?? rule.dateMs) !== undefined ? [rule.prefix] : [])).sort()) {
-    if (!prefixes.slice(-1).some((last) => prefix.startsWith(last))) prefixes.push(prefix);
-  }
-  return prefixes;
 }

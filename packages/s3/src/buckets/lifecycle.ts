@@ -24,24 +24,32 @@ export interface LifecycleRule {
   readonly days: number | undefined;
   readonly dateMs: number | undefined;
   readonly uploadDays: number | undefined;
+  /** As in any bucket without versioning, these actions find nothing: it has neither old versions nor delete markers. */
+  readonly noncurrent: Readonly<Record<'NoncurrentDays' | 'NewerNoncurrentVersions', number | undefined>> | undefined;
+  readonly expiresMarkers: boolean | undefined;
 }
 
-export type Expirable = Pick<KeyInfo, 'key' | 'size' | 'ctimeNs'>;
+export type Expirable = Pick<KeyInfo, 'key' | 'size' | 'ctimeNs'> & Partial<Pick<KeyInfo, 'pathCtimeNs' | 'isAnnotationStale'>>;
 
 export interface Expiry {
   readonly rule: LifecycleRule;
   readonly timeMs: number;
 }
 
-/** The earliest. Age counts from the change time, because `cp -p` and `tar` give new files old modification times. */
+/**
+ * The earliest. Age counts from the change time of the file or a directory above it, because `cp -p` and `tar` give new files old
+ * modification times, and a move gives all files below it new keys. Tags select only the content that they were set on.
+ */
 export function expiryOf(rules: readonly LifecycleRule[], info: Expirable, tags: Pairs, dayMs: number): Expiry | undefined {
-  const isTagged = ([key, value]: Pairs[number]): boolean => tags.some((tag) => tag[0] === key && tag[1] === value);
+  const isTagged = ([key, value]: Pairs[number]): boolean =>
+    !info.isAnnotationStale && tags.some((tag) => tag[0] === key && tag[1] === value);
+  const namedMs = Math.max(Number(info.ctimeNs / 1_000_000n), Number((info.pathCtimeNs ?? 0n) / 1_000_000n));
   let earliest: Expiry | undefined;
   for (const rule of rules) {
     const { isEnabled, prefix, sizeAbove = -1, sizeBelow = Infinity, days, dateMs } = rule;
     if (!isEnabled || !info.key.startsWith(prefix) || info.size <= sizeAbove || info.size >= sizeBelow || !rule.tags.every(isTagged))
       continue;
-    const timeMs = days === undefined ? dateMs : midnightAfter(Number(info.ctimeNs / 1_000_000n), days, dayMs);
+    const timeMs = days === undefined ? dateMs : midnightAfter(namedMs, days, dayMs);
     if (timeMs !== undefined && timeMs < (earliest?.timeMs ?? Infinity)) earliest = { rule, timeMs };
   }
   return earliest;
@@ -68,41 +76,60 @@ export function parseLifecycle(document: Buffer): LifecycleRule[] {
 }
 
 function parseRule(element: XmlElement, index: number): LifecycleRule {
-  only(element, ['ID', 'Status', 'Prefix', 'Filter', 'Expiration', 'AbortIncompleteMultipartUpload']);
+  only(element, ['ID', 'Status', 'Prefix', 'Filter', 'Expiration', 'NoncurrentVersionExpiration', 'AbortIncompleteMultipartUpload']);
   const [id, status] = [element.optional('ID') || `rule-${index + 1}`, element.required('Status').trim()];
   if (id.length > ID_LENGTH_MAX) throw new S3Error('InvalidArgument', `The ID of a rule can have at most ${ID_LENGTH_MAX} characters.`);
   if (status !== 'Enabled' && status !== 'Disabled') throw malformedXml('Status must be Enabled or Disabled');
   const [filter, barePrefix] = [element.child('Filter'), element.optional('Prefix')];
-  // A rule without either would expire everything by omission.
-  if ((filter === undefined) === (barePrefix === undefined)) throw malformedXml('a rule needs either a Filter or a Prefix');
+  if (filter && barePrefix !== undefined) throw malformedXml('a rule has either a Filter or a Prefix');
   if (filter && (filter.children.length > 1 || (filter.children.length === 0 && filter.text.trim() !== ''))) {
     throw malformedXml('a Filter has one predicate, or several in an And');
   }
   const predicates = filter && only(filter.child('And') ?? filter, PREDICATES);
   const [expiration, abort] = [element.child('Expiration'), element.child('AbortIncompleteMultipartUpload')];
-  if (expiration && only(expiration, ['Days', 'Date']).children.length !== 1) throw malformedXml('an Expiration has either Days or a Date');
+  const noncurrent = element.child('NoncurrentVersionExpiration');
   if (abort) only(abort, ['DaysAfterInitiation']).required('DaysAfterInitiation');
   const rule = {
     id,
     isEnabled: status === 'Enabled',
-    hasBarePrefix: !filter,
+    hasBarePrefix: barePrefix !== undefined,
     prefix: barePrefix ?? predicates?.optional('Prefix') ?? '',
     tags: predicates?.all('Tag').map((tag) => [tag.required('Key'), tag.required('Value')] as const) ?? [],
     sizeAbove: integerOf(predicates, 'ObjectSizeGreaterThan', 0, Number.MAX_SAFE_INTEGER),
     sizeBelow: integerOf(predicates, 'ObjectSizeLessThan', 1, Number.MAX_SAFE_INTEGER),
-    days: integerOf(expiration, 'Days', 1, DAYS_MAX),
-    dateMs: midnightOf(expiration?.optional('Date')?.trim()),
+    ...parseExpiration(expiration),
+    noncurrent: noncurrent && parseNoncurrent(noncurrent),
     uploadDays: integerOf(abort, 'DaysAfterInitiation', 1, DAYS_MAX),
   };
-  if (!expiration && !abort) throw new S3Error('InvalidRequest', `Rule ${id} has no action.`);
+  if (!expiration && !abort && !noncurrent) throw new S3Error('InvalidRequest', `Rule ${id} has no action.`);
   if (abort && (rule.tags.length > 0 || (rule.sizeAbove ?? rule.sizeBelow) !== undefined)) {
     throw new S3Error('InvalidRequest', `Rule ${id} cannot select unfinished uploads by tags or size.`);
   }
   return rule;
 }
 
+function parseExpiration(element: XmlElement | undefined): Pick<LifecycleRule, 'days' | 'dateMs' | 'expiresMarkers'> {
+  if (element) only(element, ['Days', 'Date', 'ExpiredObjectDeleteMarker']);
+  const [days, dateMs] = [integerOf(element, 'Days', 1, DAYS_MAX), midnightOf(element?.optional('Date')?.trim())];
+  if (element?.children.length === 0 || (days !== undefined && dateMs !== undefined))
+    throw malformedXml('an Expiration has either Days or a Date');
+  const markers = element?.optional('ExpiredObjectDeleteMarker')?.trim().toLowerCase();
+  if (!['true', 'false', undefined].includes(markers)) throw malformedXml('ExpiredObjectDeleteMarker must be true or false');
+  return { days, dateMs, expiresMarkers: markers === undefined ? markers : markers === 'true' };
+}
+
+function parseNoncurrent(element: XmlElement): LifecycleRule['noncurrent'] {
+  only(element, ['NoncurrentDays', 'NewerNoncurrentVersions']);
+  return {
+    NoncurrentDays: integerOf(element, 'NoncurrentDays', 1, DAYS_MAX),
+    NewerNoncurrentVersions: integerOf(element, 'NewerNoncurrentVersions', 0, Number.MAX_SAFE_INTEGER),
+  };
+}
+
 export function lifecycleXml(rules: readonly LifecycleRule[]): XmlFields {
-  const Rule = rules.map(({ id, isEnabled, hasBarePrefix, prefix, tags, sizeAbove, sizeBelow, days, dateMs, uploadDays }) => {
+  const Rule = rules.map((rule) => {
+    const { id, isEnabled, hasBarePrefix, prefix, tags, sizeAbove, sizeBelow, days, dateMs, uploadDays, noncurrent, expiresMarkers } = rule;
+    const date = dateMs === undefined ? dateMs : new Date(dateMs).toISOString();
     const others = tags.length + [sizeAbove, sizeBelow].filter((size) => size !== undefined).length;
     const predicates = {
       Prefix: prefix === '' && others > 0 ? undefined : prefix,
@@ -114,7 +141,9 @@ export function lifecycleXml(rules: readonly LifecycleRule[]): XmlFields {
       ID: id,
       ...(hasBarePrefix ? { Prefix: prefix } : { Filter: others + Number(prefix !== '') > 1 ? { And: predicates } : predicates }),
       Status: isEnabled ? 'Enabled' : 'Disabled',
-      Expiration: dateMs === undefined ? days && { Days: days } : { Date: new Date(dateMs).toISOString() },
+      Expiration:
+        (days ?? date ?? expiresMarkers) === undefined ? undefined : { Days: days, Date: date, ExpiredObjectDeleteMarker: expiresMarkers },
+      NoncurrentVersionExpiration: noncurrent,
       AbortIncompleteMultipartUpload: uploadDays && { DaysAfterInitiation: uploadDays },
     };
   });

@@ -23,7 +23,8 @@ const FULL_BLOCK: PublicAccessBlock = {
 const DENY_ALL = BucketPolicy.parse('{"Statement":{"Effect":"Deny","Principal":"*","Action":"*","Resource":"*"}}', '');
 
 /** These act on behalf of the user who has set them, and are stored in an `Envelope`. */
-export type GrantedName = 's3.policy' | 's3.acl' | 's3.lifecycle';
+export const GRANTED_NAMES = ['s3.policy', 's3.acl', 's3.lifecycle'] as const;
+export type GrantedName = (typeof GRANTED_NAMES)[number];
 /** These hold the XML document of their S3 operations. */
 export type PlainName = 's3.cors' | 's3.tagging' | 's3.public_access_block';
 
@@ -40,18 +41,18 @@ interface Envelope {
 export interface Granted<T> {
   readonly value: T;
   readonly document: string;
-  /** Undefined when it was not set through a gateway in this container, as in a restored backup. It then allows and expires nothing. */
+  /** Undefined when it was not set through a gateway in this container, as in a restored backup, or its author's account is gone. It then allows and expires nothing. */
   readonly grantor: Identity | undefined;
 }
 
 export interface Settings {
-  readonly policy: Granted<Pick<BucketPolicy, 'allows' | 'denies' | 'isPublic'>> | undefined;
+  readonly policy: Granted<BucketPolicy> | undefined;
   readonly acl: Granted<Audience> | undefined;
   readonly lifecycle: Granted<readonly LifecycleRule[]> | undefined;
   readonly block: PublicAccessBlock;
 }
 
-export const SETTING_NAMES: readonly (GrantedName | PlainName)[] = ['s3.policy', 's3.acl', 's3.lifecycle', 's3.public_access_block'];
+export const SETTING_NAMES: readonly (GrantedName | PlainName)[] = [...GRANTED_NAMES, 's3.public_access_block'];
 
 export function subjectOf(container: string, name: GrantedName, bucket: string, document: string): Subject {
   return [container, name, bucket, document];
@@ -61,6 +62,15 @@ export function encodeEnvelope(bucket: string, document: string, grant: Grant): 
   return JSON.stringify({ version: VERSION, bucket, document, grant } satisfies Envelope);
 }
 
+/** Undefined for one that is damaged, or of a later release. */
+export function decodeEnvelope(bytes: Buffer | undefined): Envelope | undefined {
+  const envelope = attempt(bytes, (text) => JSON.parse(text.toString()) as Envelope | null);
+  return envelope?.version === VERSION && isGrant(envelope.grant) ? envelope : undefined;
+}
+
+/** Why a setting without a grantor has no effect, with the remedy. */
+export const SUSPENSION = 'the container was restored (run "daos s3 reinstate"), or the account of the author was deleted';
+
 /** A document that is damaged, or of a later release, is taken in its most restrictive sense. */
 export async function decodeSettings(
   container: string,
@@ -68,12 +78,10 @@ export async function decodeSettings(
   grants: Pick<Grants, 'grantorOf'>,
 ): Promise<Settings> {
   const granted = async <T>(name: GrantedName, parse: (document: string, bucket: string) => T): Promise<Granted<T> | undefined> => {
-    const parsed = attempt(stored.get(name), (bytes) => {
-      const { version, bucket, document, grant } = JSON.parse(bytes.toString()) as Envelope;
-      return version === VERSION && isGrant(grant) ? { value: parse(document, bucket), bucket, document, grant } : undefined;
-    });
-    if (!parsed) return undefined;
-    const { value, bucket, document, grant } = parsed;
+    const envelope = decodeEnvelope(stored.get(name));
+    const value = attempt(envelope, ({ document, bucket }) => parse(document, bucket));
+    if (!envelope || value === undefined) return undefined;
+    const { bucket, document, grant } = envelope;
     return { value, document, grantor: await grants.grantorOf(grant, subjectOf(container, name, bucket, document)) };
   };
   const [policy, block] = [stored.get('s3.policy'), stored.get('s3.public_access_block')];
@@ -99,9 +107,9 @@ export function parsePublicAccessBlock(document: Buffer): PublicAccessBlock {
   return block;
 }
 
-function attempt<T>(bytes: Buffer | undefined, parse: (bytes: Buffer) => T): T | undefined {
+function attempt<Input extends object, T>(input: Input | undefined, parse: (input: Input) => T): T | undefined {
   try {
-    return bytes && parse(bytes);
+    return input && parse(input);
   } catch {
     return undefined;
   }

@@ -1,6 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import type { IncomingHttpHeaders, IncomingMessage, OutgoingHttpHeaders, ServerResponse } from 'node:http';
 
+import type { Content } from '../body/digests.js';
 import { S3Error } from '../errors.js';
 import { chunksOf } from './chunks.js';
 import { NO_TARGET, parseTarget, type Target } from './target.js';
@@ -38,6 +39,8 @@ export class Exchange {
   fields = NO_FIELDS;
   /** The body, if it was read whole. */
   document: Buffer | undefined;
+  /** The same for the data of an object. */
+  content: Content | undefined;
   /** With the `x-amz-*` parameters of the query, where presigners move headers. */
   headers: IncomingHttpHeaders;
   /** Added to the response, whatever it is. */
@@ -73,7 +76,7 @@ export class Exchange {
 
   /** Nothing has been sent, or consumed for good, so the operation can start again. */
   get isRepeatable(): boolean {
-    return (!this.isBodyRead || (this.document ?? this.unreadFile) !== undefined) && !this.response.headersSent;
+    return (!this.isBodyRead || (this.document ?? this.content ?? this.unreadFile) !== undefined) && !this.response.headersSent;
   }
 
   /** From now on the request has the key, headers and body of a form's upload. */

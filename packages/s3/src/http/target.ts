@@ -40,6 +40,12 @@ export function parseQuery(text: string): Map<string, string> {
   return query;
 }
 
+/** The header `x-amz-copy-source`. `path` is `BUCKET/KEY`. As in S3, a plus sign is a space: s5cmd relies on that. */
+export function parseCopySource(header: string): Pick<Target, 'path' | 'query'> {
+  const [path, query] = splitAt(Buffer.from(header, 'latin1').toString(), '?');
+  return { path: uriDecode(path.replaceAll('+', ' ')).replace(/^\//, ''), query: parseQuery(query) };
+}
+
 export function uriDecode(text: string): string {
   try {
     return decodeURIComponent(text);

@@ -43,10 +43,12 @@ export async function objectAclOf(call: BucketCall, acl = cannedAclOf(call.excha
   return { audience, grant, exposure: { granted: 0o044, denied: 0 } };
 }
 
-/** It shows a group only while the grant to it is in effect. */
+/** It shows a group only while the grant to it is in effect. One that was restored from another container is shown apart. */
 export function getObjectAcl(call: BucketCall): Promise<void> {
   return withObject(call, async ({ info }, record) => {
-    sendAcl(call, info.uid, (await call.access.isPublished(info, record)) ? record.audience : undefined);
+    const { audience, grant } = record;
+    const isRestored = grant?.container !== undefined && grant.container !== call.bucket.container.uuid;
+    sendAcl(call, info.uid, (await call.access.isPublished(info, record)) ? audience : undefined, isRestored ? audience : undefined);
   });
 }
 
@@ -99,9 +101,13 @@ async function requestedAcl(call: BucketCall): Promise<string> {
   return Object.keys(GROUPS).find((audience) => audiences.includes(audience)) ?? 'private';
 }
 
-function sendAcl({ exchange, identity }: BucketCall, uid: number, audience: Audience | undefined): void {
+function sendAcl({ exchange, identity }: BucketCall, uid: number, audience: Audience | undefined, suspended?: Audience): void {
   const Owner = ownerXml(uid, identity);
   const grants: XmlFields[] = [{ Grantee: new Typed('CanonicalUser', Owner), Permission: 'FULL_CONTROL' }];
   if (audience) grants.unshift({ Grantee: new Typed('Group', { URI: GROUPS[audience] }), Permission: 'READ' });
-  exchange.sendXml('AccessControlPolicy', { Owner, AccessControlList: { Grant: grants } });
+  exchange.sendXml('AccessControlPolicy', {
+    Owner,
+    AccessControlList: { Grant: grants },
+    SuspendedGrantee: isAudience(suspended) ? GROUPS[suspended] : undefined,
+  });
 }

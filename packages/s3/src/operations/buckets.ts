@@ -1,11 +1,11 @@
-import { isIP } from 'node:net';
-
-import { Permission, PoolCapability, PoolConnectFlag, isDaosError, isLabel, poolCapabilities } from '@daos/common';
+import { Permission, PoolCapability, PoolConnectFlag, isDaosError, poolCapabilities } from '@daos/common';
 import { dfsContCreate } from '@daos/dfs';
 import { forEachLimit } from '@daos/gurt';
 
-import { limitsAllow } from '../access/key_limits.js';
+import { Access } from '../access/access.js';
+import { isLimited, limitsAllow } from '../access/key_limits.js';
 import { readDocument } from '../body/payload.js';
+import { checkBucketName } from '../buckets/buckets.js';
 import { S3Error, notImplemented, toS3Error } from '../errors.js';
 import { parseXml } from '../http/xml.js';
 import { cannedAclOf, checkPublic, isAudience, setBucketAcl } from './acl.js';
@@ -18,7 +18,7 @@ const DESTROY_TIMEOUT_MS = 60_000;
 /** Covers the destruction, and the difference between the clocks of gateways. */
 const CLOSED_MS = 2 * DESTROY_TIMEOUT_MS;
 
-/** Lists the buckets that the caller may read. */
+/** Lists the buckets that are shared with the caller. */
 export async function listBuckets(call: Call): Promise<void> {
   const { exchange, caller, buckets } = call;
   const identity = signerOf(call);
@@ -35,7 +35,7 @@ export async function listBuckets(call: Call): Promise<void> {
       const isPassing = true;
       await buckets.use(
         label,
-        async (bucket) => (await bucket.allows(identity, 'read')) && createdNs.set(label, bucket.keyspace.createdNs),
+        async (bucket) => (await Access.of(call, bucket)).isSharedWith(identity) && createdNs.set(label, bucket.keyspace.createdNs),
         { isPassing },
       );
     } catch (error) {
@@ -59,6 +59,7 @@ export async function createBucket(call: Call): Promise<void> {
   const [label, acl] = [exchange.target.bucket, cannedAclOf(exchange)];
   requireLimits(call, undefined);
   if (acl === 'public-read') checkPublic(call, 'The ACL public-read');
+  if (isAudience(acl) && isLimited(call.caller.limits)) throw new S3Error('AccessDenied', `${acl} needs an access key without limits.`);
   const document = await readDocument(call);
   const setting =
     document.length === 0
@@ -122,10 +123,7 @@ async function createContainer(call: Call): Promise<boolean> {
   const { exchange, buckets } = call;
   const [label, identity] = [exchange.target.bucket, signerOf(call)];
   requireLimits(call, '');
-  if (!/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(label) || /\.[.-]|-\./.test(label) || isIP(label) || !isLabel(label)) {
-    const rule = 'A bucket name has 3 to 63 lowercase letters, digits, dots and hyphens, and is neither an IP address nor a UUID.';
-    throw new S3Error('InvalidBucketName', rule);
-  }
+  checkBucketName(label);
   const policy = await buckets.policy.get();
   if (!(poolCapabilities(policy.permissionsOf(identity), PoolConnectFlag.RW) & PoolCapability.CREATE_CONT))
     throw policy.denial(identity, 'c');

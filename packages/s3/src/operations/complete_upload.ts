@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 
-import type { Part, Upload } from '@daos/dfs/keyspace';
+import { exposureOfAll, type Part, type Upload } from '@daos/dfs/keyspace';
 import { assert } from '@daos/gurt';
 
 import { checkChecksum, combineCrcs, compositeOf, createHasher, isCrc, parseAlgorithm, type Checksum } from '../body/checksums.js';
@@ -11,7 +11,7 @@ import { PARTS_MAX, encodeRecord, quoted, type ObjectRecord } from '../object_re
 import { checksumXml, type BucketCall } from './call.js';
 import { writeCondition } from './conditions.js';
 import { withObject } from './get_object.js';
-import { digestsOf, uploadNoteOf, uploadOf } from './multipart.js';
+import { digestsOf, uploadNoteOf, uploadOf, type PartNote } from './multipart.js';
 
 const PART_BYTES_MIN = 5 * 1024 * 1024;
 /** An annotation has at most 64 KiB, and listings read it whole. */
@@ -58,7 +58,7 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
   const { exchange, bucket, identity } = call;
   const { headers, tags, audience, grant, exposure } = uploadNoteOf(upload);
   let record: ObjectRecord | undefined;
-  let denied = 0;
+  let notes: PartNote[] = [];
   const select = async (stored: readonly Part[]): Promise<Part[]> => {
     const parts = choose(stored, listed);
     const [size, declared] = [parts.reduce((sum, part) => sum + part.size, 0), exchange.header('x-amz-mp-object-size')];
@@ -68,7 +68,7 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
     const partChecksums =
       checksum && parts.length <= PART_CHECKSUMS_MAX ? parts.map((part) => digestsOf(part).checksum?.value ?? '') : undefined;
     record = { etag: etagOf(listed), checksum, headers, tags, uploadId: upload.id, parts: runsOf(parts), partChecksums, audience, grant };
-    denied = parts.reduce((bits, part) => bits | (digestsOf(part).denied ?? 0), 0);
+    notes = parts.map(digestsOf);
     return parts;
   };
   const selected = (): ObjectRecord => {
@@ -78,7 +78,7 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
   await bucket.keyspace.completeUpload(upload, identity, {
     select,
     annotation: () => encodeRecord(selected()),
-    exposure: () => exposure ?? { granted: 0, denied },
+    exposure: () => exposureOfAll(exposure, notes),
     condition: writeCondition(exchange, identity),
   });
   return selected();

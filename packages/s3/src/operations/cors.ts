@@ -2,7 +2,7 @@ import type { OutgoingHttpHeaders } from 'node:http';
 
 import { readDocument } from '../body/payload.js';
 import type { Buckets } from '../buckets/buckets.js';
-import { S3Error } from '../errors.js';
+import { S3Error, toS3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import { splitAt } from '../http/target.js';
 import { formatXml, malformedXml, parseXml } from '../http/xml.js';
@@ -35,29 +35,49 @@ export async function deleteBucketCors({ exchange, bucket }: BucketCall): Promis
   exchange.send(204);
 }
 
-/** Browsers do not sign a preflight request. */
-export async function preflight(exchange: Exchange, buckets: Buckets): Promise<void> {
-  const [origin, method] = [exchange.header('origin'), exchange.header('access-control-request-method')];
-  if (!origin || !method) throw new S3Error('BadRequest', 'A preflight request needs Origin and Access-Control-Request-Method.');
-  const requested = (exchange.header('access-control-request-headers') ?? '').toLowerCase().split(/[ ,]+/).filter(Boolean);
-  const headers = corsHeaders(await rulesOf(exchange, buckets), origin, method, requested);
-  if (!headers) throw new S3Error('AccessForbidden', 'The CORS configuration of the bucket does not allow this request.');
-  exchange.send(200, headers);
+/** Answers for the rules of a bucket, or else for the gateway's origins, which may send any request. */
+export class Cors {
+  private readonly defaults: Rule[];
+
+  constructor(
+    private readonly buckets: Buckets,
+    origins: readonly string[],
+  ) {
+    origins.forEach(checkOrigin);
+    const rule = { AllowedOrigin: origins, AllowedMethod: METHODS, AllowedHeader: ['*'], ExposeHeader: ['ETag', '*'] };
+    this.defaults = [{ ...rule, ID: undefined, MaxAgeSeconds: undefined }];
+  }
+
+  /** Browsers do not sign a preflight request. */
+  async preflight(exchange: Exchange): Promise<void> {
+    const [origin, method] = [exchange.header('origin'), exchange.header('access-control-request-method')];
+    if (!origin || !method) throw new S3Error('BadRequest', 'A preflight request needs Origin and Access-Control-Request-Method.');
+    const requested = (exchange.header('access-control-request-headers') ?? '').toLowerCase().split(/[ ,]+/).filter(Boolean);
+    const headers = corsHeaders(await this.rulesOf(exchange), origin, method, requested);
+    if (!headers) throw new S3Error('AccessForbidden', 'The CORS configuration of the bucket does not allow this request.');
+    exchange.send(200, headers);
+  }
+
+  /** For a request with an Origin, also one that will be refused: a script can read the error only with these headers. */
+  async addHeaders(exchange: Exchange, origin: string): Promise<void> {
+    const method = exchange.header('access-control-request-method') ?? exchange.method;
+    Object.assign(exchange.commonHeaders, corsHeaders(await this.rulesOf(exchange), origin, method, []));
+  }
+
+  /** A missing bucket looks like one without rules, so that callers who have not signed learn nothing. */
+  private rulesOf({ target }: Exchange): Promise<Rule[]> {
+    const rules = this.buckets.use(target.bucket, async ({ cors }) => {
+      const document = await cors.get();
+      return document ? parseCors(document) : this.defaults;
+    });
+    return rules.catch((error: unknown) => (toS3Error(error).code === 'NoSuchBucket' ? this.defaults : []));
+  }
 }
 
-/** For a request with an Origin, also one that will be refused: a script can read the error only with these headers. */
-export async function addCorsHeaders(exchange: Exchange, buckets: Buckets, origin: string): Promise<void> {
-  const method = exchange.header('access-control-request-method') ?? exchange.method;
-  Object.assign(exchange.commonHeaders, corsHeaders(await rulesOf(exchange, buckets), origin, method, []));
-}
-
-/** A missing bucket looks like one without rules, so that callers who have not signed learn nothing. */
-function rulesOf({ target }: Exchange, buckets: Buckets): Promise<Rule[]> {
-  const rules = buckets.use(target.bucket, async ({ cors }) => {
-    const document = await cors.get();
-    return document ? parseCors(document) : [];
-  });
-  return rules.catch(() => []);
+/** Throws for a pattern that no browser's Origin can match. */
+export function checkOrigin(origin: string): void {
+  if (/^(\*|[a-z][a-z+.-]*:\/\/[a-z\d.:*_[\]-]+)$/.test(origin) && !/\*.*\*/.test(origin)) return;
+  throw new Error(`"${origin}" is not an origin: expected "*", or a form such as https://*.example.com, in lowercase and without a path`);
 }
 
 function corsHeaders(rules: readonly Rule[], origin: string, method: string, headers: readonly string[]): OutgoingHttpHeaders | undefined {

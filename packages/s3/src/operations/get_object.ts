@@ -2,11 +2,12 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { posix } from 'node:path';
 
 import { isDfsError } from '@daos/dfs';
-import type { KeyInfo, OpenKey } from '@daos/dfs/keyspace';
+import { canRemove, type KeyInfo, type OpenKey, type User } from '@daos/dfs/keyspace';
 import mime from 'mime';
 
 import { PUBLIC } from '../access/access.js';
 import { typeOf } from '../body/checksums.js';
+import { enforcerOf } from '../buckets/expiring_keys.js';
 import { expiryOf, type Expirable } from '../buckets/lifecycle.js';
 import { S3Error, noSuchKey, notImplemented } from '../errors.js';
 import { headerValue, type Exchange } from '../http/exchange.js';
@@ -43,9 +44,16 @@ export async function withObject<T>(
   }
 }
 
-export function expirationHeader({ access, expirer }: BucketCall, object: Expirable, tags: Pairs): OutgoingHttpHeaders {
+/** Announces only a removal that the rules can carry out. */
+export function expirationHeader(
+  { bucket, access, expirer }: BucketCall,
+  object: Expirable,
+  tags: Pairs,
+  mayRemove: (user: User) => boolean,
+): OutgoingHttpHeaders {
   const { lifecycle } = access.settings;
-  const expiry = lifecycle?.grantor && expiryOf(lifecycle.value, object, tags, expirer.dayMs);
+  const user = lifecycle && enforcerOf(bucket, lifecycle, access.acls).user;
+  const expiry = user && mayRemove(user) && expiryOf(lifecycle.value, object, tags, expirer.dayMs);
   return expiry
     ? { 'x-amz-expiration': `expiry-date="${new Date(expiry.timeMs).toUTCString()}", rule-id="${uriEncode(expiry.rule.id)}"` }
     : {};
@@ -65,7 +73,10 @@ export function getObject(call: BucketCall): Promise<void> {
     }
     headers['accept-ranges'] = 'bytes';
     headers['content-type'] = typeByExtension(info.key);
-    Object.assign(headers, expirationHeader(call, info, record.tags));
+    Object.assign(
+      headers,
+      expirationHeader(call, info, record.tags, (user) => canRemove(user, info)),
+    );
     for (const [name, value] of record.headers) headers[name] = value;
     // The route admits only those of content headers.
     for (const [name, value] of exchange.query) {

@@ -1,5 +1,6 @@
-import { exposureOfCopy, type Part, type Upload } from '@daos/dfs/keyspace';
+import type { Exposure, Part, Upload } from '@daos/dfs/keyspace';
 
+import { uploadFactsOf, type UploadFacts } from '../access/facts.js';
 import { headerOf, isCrc, parseAlgorithm, type Algorithm } from '../body/checksums.js';
 import { DigestedData, type Digests } from '../body/digests.js';
 import { BODY_BYTES_MAX, missingLength, objectPayload } from '../body/payload.js';
@@ -9,18 +10,17 @@ import type { XmlFields } from '../http/xml.js';
 import { PARTS_MAX, quoted } from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumXml, integerParameter, ownerXml, type BucketCall } from './call.js';
 import { ListParameters } from './list_objects.js';
-import { descriptionOf, withCopySource, type NewObject } from './put_object.js';
+import { descriptionOf, exposureOfSource, withCopySource, type NewObject } from './put_object.js';
 
 /** The note of an upload's record, whose version covers it. */
 export interface UploadNote extends NewObject {
   readonly algorithm?: Algorithm | undefined;
   readonly checksumType?: string | undefined;
+  readonly facts?: UploadFacts;
 }
 
-export interface PartNote extends Digests {
-  /** Of a copy: the permission bits that its source forbids the object to have. */
-  readonly denied?: number | undefined;
-}
+/** That of a copy has the exposure that its source allows the object. */
+export type PartNote = Digests & Partial<Exposure>;
 
 export function uploadNoteOf({ note }: Upload): UploadNote {
   return JSON.parse(note) as UploadNote;
@@ -49,7 +49,7 @@ export async function createMultipartUpload(call: BucketCall): Promise<void> {
   if (checksumType !== undefined && !types.includes(checksumType)) {
     throw new S3Error('InvalidRequest', `The checksum type ${checksumType} cannot be used with ${algorithm ?? 'no algorithm'}.`);
   }
-  const note: UploadNote = { ...(await descriptionOf(call)), algorithm, checksumType };
+  const note: UploadNote = { ...(await descriptionOf(call)), algorithm, checksumType, facts: uploadFactsOf(exchange) };
   const { id } = await bucket.keyspace.createUpload(key, identity, JSON.stringify(note));
   const headers = algorithm && { 'x-amz-checksum-algorithm': algorithm, 'x-amz-checksum-type': checksumType };
   exchange.sendXml('InitiateMultipartUploadResult', { Bucket: exchange.target.bucket, Key: key, UploadId: id }, headers);
@@ -69,7 +69,7 @@ export async function uploadPartCopy(call: BucketCall): Promise<void> {
     const { offset, length } = header === undefined ? { offset: 0, length: size } : parseCopyRange(header, size);
     if (length > BODY_BYTES_MAX) throw new S3Error('EntityTooLarge', 'A part can have at most 5 GiB.');
     const content = new DigestedData(length, object.read(offset, length), uploadNoteOf(upload).algorithm);
-    return storePart(call, upload, number, content, exposureOfCopy(object.info.file).denied);
+    return storePart(call, upload, number, content, exposureOfSource(call, object.info));
   });
   const { etag, checksum } = await exchange.keepAlive(copy);
   exchange.sendXml('CopyPartResult', {
@@ -107,12 +107,13 @@ export async function listParts(call: BucketCall): Promise<void> {
   });
 }
 
-export async function listMultipartUploads({ exchange, bucket, identity }: BucketCall): Promise<void> {
+export async function listMultipartUploads({ exchange, bucket, access, identity }: BucketCall): Promise<void> {
   const parameters = new ListParameters(exchange, 'max-uploads');
   const { prefix, delimiter, limit } = parameters;
   const [keyMarker = '', idMarker = ''] = [exchange.query.get('key-marker'), exchange.query.get('upload-id-marker')];
   const compare = (a: string, b: string): number => Buffer.compare(Buffer.from(a), Buffer.from(b));
-  const items = (await bucket.keyspace.listUploads(identity))
+  const lists = await Promise.all(access.actors(['ListBucketMultipartUploads'], '').map((actor) => bucket.keyspace.listUploads(actor)));
+  const items = [...new Map(lists.flat().map((upload) => [upload.id, upload])).values()]
     .filter(({ key }) => key.startsWith(prefix))
     .map((upload) => {
       const at = delimiter === '' ? -1 : upload.key.indexOf(delimiter, prefix.length);
@@ -158,9 +159,15 @@ function partNumberOf({ exchange }: BucketCall): number {
   return number;
 }
 
-async function storePart({ bucket }: BucketCall, upload: Upload, number: number, content: DigestedData, denied?: number): Promise<Digests> {
+async function storePart(
+  { bucket }: BucketCall,
+  upload: Upload,
+  number: number,
+  content: DigestedData,
+  exposure?: Exposure,
+): Promise<Digests> {
   const { size, data } = content;
   if (size === undefined) throw missingLength();
-  await bucket.keyspace.putPart(upload, { number, size, data, note: () => JSON.stringify({ ...content.digests, denied }) });
+  await bucket.keyspace.putPart(upload, { number, size, data, note: () => JSON.stringify({ ...content.digests, ...exposure }) });
   return content.digests;
 }

@@ -1,11 +1,11 @@
-import { exposureOfCopy, type OpenKey } from '@daos/dfs/keyspace';
+import { INLINE_BYTES_MAX, collect, exposureOfAll, exposureOfCopy, type Exposure, type KeyInfo, type OpenKey } from '@daos/dfs/keyspace';
 
 import { parseAlgorithm } from '../body/checksums.js';
-import { DigestedData } from '../body/digests.js';
+import { DigestedData, type Content } from '../body/digests.js';
 import { BODY_BYTES_MAX, objectPayload } from '../body/payload.js';
 import { S3Error, noSuchKey } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
-import { parseQuery, splitAt, uriDecode } from '../http/target.js';
+import { parseCopySource, splitAt } from '../http/target.js';
 import { encodeRecord, quoted, recordOf, storedHeadersOf, type Description, type ObjectRecord } from '../object_record.js';
 import { objectAclOf, type ObjectAcl } from './acl.js';
 import { authorized, inBucket } from './authorized.js';
@@ -23,10 +23,11 @@ export async function descriptionOf(call: BucketCall): Promise<NewObject> {
 
 export async function putObject(call: BucketCall): Promise<void> {
   const { exchange, key } = call;
-  const [description, content] = [await descriptionOf(call), objectPayload(call)];
+  const [description, content] = [await descriptionOf(call), await contentOf(call)];
   const { etag, checksum, tags } = await store(call, description, content);
   const stored = { key, size: content.size ?? exchange.receivedBytes, ctimeNs: BigInt(Date.now()) * 1_000_000n };
-  exchange.send(200, { etag: quoted(etag), ...checksumHeaders(checksum), ...expirationHeader(call, stored, tags) });
+  const expiration = expirationHeader(call, stored, tags, ({ uid }) => uid === 0 || uid === call.identity.uid);
+  exchange.send(200, { etag: quoted(etag), ...checksumHeaders(checksum), ...expiration });
 }
 
 export async function copyObject(call: BucketCall): Promise<void> {
@@ -47,7 +48,7 @@ export async function copyObject(call: BucketCall): Promise<void> {
     if (isInPlace) return redescribe(call, describe, exposure);
     const { size } = object.info;
     if (size > BODY_BYTES_MAX) throw new S3Error('InvalidRequest', 'A source of more than 5 GiB must be copied in parts.');
-    const description = { ...describe(record), exposure: exposure ?? exposureOfCopy(object.info.file) };
+    const description = { ...describe(record), exposure: exposureOfAll(exposure, [exposureOfSource(call, object.info)]) };
     return store(call, description, new DigestedData(size, object.read(0, size), algorithm ?? record.checksum?.algorithm));
   });
   const { etag, checksum } = await exchange.keepAlive(copy);
@@ -65,11 +66,28 @@ export async function withCopySource<T>(call: BucketCall, use: (object: OpenKey,
   return inBucket(call, source.bucket, (open) => authorized(open, ['GetObject'], source.key, read));
 }
 
-export async function store(call: BucketCall, { exposure, ...description }: NewObject, content: DigestedData): Promise<ObjectRecord> {
+/** The directories that the source shares with its copy keep protecting both. */
+export function exposureOfSource({ exchange, key }: BucketCall, source: KeyInfo): Exposure {
+  const parents = (bucket: string, path: string): string[] => [bucket, ...path.split('/').slice(0, -1)];
+  const own = parents(exchange.target.bucket, key);
+  const apart = parents(copySourceOf(exchange).bucket, source.key).findIndex((name, depth) => name !== own[depth]);
+  return exposureOfCopy(source.file, apart < 0 ? [] : source.above.slice(apart));
+}
+
+/** A keyspace reads a small body before its first RPC. That is kept, so that the request can run again in a recreated bucket. */
+async function contentOf(call: BucketCall): Promise<Content> {
+  const { exchange } = call;
+  if (exchange.content) return exchange.content;
+  const payload = objectPayload(call);
+  if (payload.size === undefined || payload.size > INLINE_BYTES_MAX) return payload;
+  return (exchange.content = { size: payload.size, data: await collect(payload.data, payload.size), digests: payload.digests });
+}
+
+export async function store(call: BucketCall, { exposure, ...description }: NewObject, content: Content): Promise<ObjectRecord> {
   const { exchange, bucket, key, identity } = call;
   const record = (): ObjectRecord => ({ etag: content.digests.etag, checksum: content.digests.checksum, ...description });
   const request = { size: content.size, data: content.data, condition: writeCondition(exchange, identity), exposure };
-  if (call.hasNextActor) await bucket.keyspace.checkPut(key, identity, request);
+  if (call.hasNextActor && !exchange.content) await bucket.keyspace.checkPut(key, identity, request);
   await bucket.keyspace.put(key, identity, { annotation: () => encodeRecord(record()), ...request });
   return record();
 }
@@ -92,10 +110,9 @@ async function redescribe(
 }
 
 function copySourceOf(exchange: Exchange): { bucket: string; key: string } {
-  const [path, query] = splitAt(Buffer.from(exchange.header('x-amz-copy-source') ?? '', 'latin1').toString(), '?');
-  checkVersion(parseQuery(query).get('versionId'));
-  // As in S3, a plus sign is a space. s5cmd relies on that.
-  const [bucket, key] = splitAt(uriDecode(path.replaceAll('+', ' ')).replace(/^\//, ''), '/');
+  const { path, query } = parseCopySource(exchange.header('x-amz-copy-source') ?? '');
+  checkVersion(query.get('versionId'));
+  const [bucket, key] = splitAt(path, '/');
   if (bucket === '' || key === '') throw new S3Error('InvalidArgument', 'x-amz-copy-source must have the form BUCKET/KEY.');
   return { bucket, key };
 }
