@@ -50,5 +50,5 @@ install_for_release() {
   CGO_ENABLED=1 CC=cc GO111MODULE=off GOPATH=/usr/share/gocode go build google.golang.org/grpc testing
   [ -n "${DAOS_PYTHON:-}" ] || install_conda python-tests python=3.12 pip pytest numpy=2.5 fsspec pyarrow-core libparquet pandas zarr h5py
   install_conda duckdb duckdb-cli
-  install_conda long etcd kubernetes-client=1.34 kubernetes-server=1.34 kubernetes-helm=4 awscli boto3 rclone restic
+  install_conda long etcd kubernetes-client=1.34 kubernetes-server=1.34 kubernetes-helm=4 awscli boto3 rclone restic minio-client minio-server
 }

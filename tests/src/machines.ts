@@ -100,7 +100,7 @@ export class Machines {
     ];
     const root = join(this.folder, name, 'root');
     const inside = ['unshare', '--uts', 'sh', '-c', `hostname ${name} && exec chroot ${root} "$@"`, 'sh', ...login, ...shell];
-    return this.enter(['ip', 'netns', 'exec', name, ...inside], timeoutMs);
+    return this.enter(['nsenter', `--net=/run/netns/${name}`, ...inside], timeoutMs);
   }
 
   /** Ends all that runs there. */

@@ -11,7 +11,8 @@ for word; do
     *) unit=${word%.service} ;;
   esac
 done
-file=/usr/lib/systemd/system/$unit.service
+file=/etc/systemd/system/$unit.service
+[ -e "$file" ] || file=/usr/lib/systemd/system/$unit.service
 value() { sed -n "s/^$1=//p" "$file"; }
 pid=/run/$unit.pid
 

@@ -19,7 +19,7 @@ import { promisify } from 'node:util';
 import { until } from '@daos/gurt/testing';
 import { signRequest } from '@daos/s3/testing';
 
-import { ARTIFACTS, InstalledRelease, WORKSPACE, outsideNx } from '../src/index.js';
+import { ARTIFACTS, InstalledRelease, WORKSPACE, outsideNx, printedBlocks, printedCommands } from '../src/index.js';
 import { itWith } from '../src/mounts.js';
 
 const run = promisify(execFile);
@@ -108,6 +108,24 @@ describe('the npm package daos-local, for an ordinary user in an empty directory
     const path = '/home/docs/README.md';
     const { headers } = signRequest({ method: 'GET', path, headers: { host: new URL(endpoint).host } }, { id, secret });
     expect(await (await fetch(endpoint + path, { headers })).text()).toBe(readFileSync(join(WORKSPACE, 'docs/README.md'), 'utf8'));
+  }, 600_000);
+
+  it('runs the quickstart as it is printed', async () => {
+    const page = 'docs/getting-started/quickstart.md';
+    await killAll(running!);
+    running = await startSystem(asUser('npx', '--yes', '--package', '../daos-local.tgz', 'daos_local', 'start'), cwd, env);
+    const lines = await printedCommands(page);
+    const forOneEngine = lines.slice(
+      1,
+      lines.findIndex((line) => line.startsWith('daos_local start')),
+    );
+    expect(await shell(forOneEngine.join('\n').replaceAll('/tmp/', './'))).toContain('today');
+    const outputs = [];
+    for (const program of await printedBlocks(page, 'js')) {
+      writeFileSync(join(cwd, 'example.mjs'), program);
+      outputs.push(await shell('node example.mjs'));
+    }
+    expect(outputs).toEqual(['hello\n', 'north gate\n', 'moving\n7900 + 2100 = 10000\n']);
   }, 600_000);
 });
 

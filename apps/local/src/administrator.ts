@@ -1,6 +1,7 @@
 import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 
+import type { Daos } from '@daos/client';
 import { isDaosError, retrying } from '@daos/common';
 import {
   ControlClient,
@@ -14,6 +15,7 @@ import {
   storageFormat,
   systemQuery,
   tierBytesOfShare,
+  type PoolCreateParams,
 } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
@@ -25,6 +27,8 @@ const POLL_MS = 50;
 const CALL_TIMEOUT_MS = 5_000;
 /** An agent has its socket before it listens there, and may lose the processor in between. */
 const AGENT_LISTENS_WITHIN_MS = 30_000;
+/** With the default, `rw`, the owner's group could destroy every container. */
+const POOL_ACL = ['A::OWNER@:rw', 'A:G:GROUP@:rc'];
 
 /** What a new system needs of its administrator and first user: format, pool, container. */
 export class Administrator implements Disposable {
@@ -102,11 +106,12 @@ export class Administrator implements Disposable {
   }
 
   /** Without a size, the pool takes most of the storage. */
-  async createPool(label: string, size?: { readonly totalBytes: bigint; readonly tierRatio: readonly number[] }): Promise<void> {
+  async createPool(label: string, size?: Pick<PoolCreateParams, 'totalBytes' | 'tierRatio' | 'tierBytes'>): Promise<void> {
     const owner = ownerPrincipals();
     await poolCreate(this.client, {
       user: owner.user,
       userGroup: owner.group,
+      acl: POOL_ACL,
       properties: [{ number: POOL_LABEL_PROPERTY, value: { $case: 'strval', value: label } }],
       ...(size ?? { tierBytes: await tierBytesOfShare(this.client, POOL_SHARE) }),
       shareTiers: true,
@@ -116,6 +121,19 @@ export class Administrator implements Disposable {
   async resizePool(label: string, totalBytes: bigint): Promise<void> {
     // The storage of each engine is sized for its share, whichever ranks are excluded at this start.
     await poolResize(this.client, label, { totalBytes, countsAllRanks: true });
+  }
+
+  /** Raises each tier that is smaller. False if the data tier is larger. */
+  async growPool(label: string, [metadata, data]: readonly [bigint, bigint]): Promise<boolean> {
+    const raise = (tierBytes: bigint[]): Promise<boolean> =>
+      poolResize(this.client, label, { tierBytes }).then(
+        () => true,
+        (error: unknown) => {
+          if (!isDaosError(error, 'INVAL')) throw error;
+          return false;
+        },
+      );
+    return (await raise([metadata, data])) || raise([0n, data]);
   }
 
   /** Ends what is still waiting for an answer. */
@@ -128,13 +146,18 @@ export class Administrator implements Disposable {
 /** DAOS_PROP_PO_LABEL. */
 const POOL_LABEL_PROPERTY = 1;
 
+/** A client of an agent that has just started. */
+export async function reachAgent(agentDir: string, signal?: AbortSignal): Promise<Daos> {
+  const { daosInit } = await import('@daos/client');
+  const mayPass = (error: unknown): boolean => isDaosError(error, 'AGENT_COMM') && !signal?.aborted;
+  const rules = { pauses: { nextMs: () => POLL_MS }, timeoutMs: AGENT_LISTENS_WITHIN_MS, mayPass };
+  return retrying(rules, () => daosInit({ agentDir }));
+}
+
 /** Creates a POSIX container unless the label is taken. */
 export async function ensureContainer(agentDir: string, poolLabel: string, label: string): Promise<void> {
-  const { daosInit } = await import('@daos/client');
   const { dfsContCreate, isDfsError } = await import('@daos/dfs');
-  const mayPass = (error: unknown): boolean => isDaosError(error, 'AGENT_COMM');
-  const rules = { pauses: { nextMs: () => POLL_MS }, timeoutMs: AGENT_LISTENS_WITHIN_MS, mayPass };
-  const daos = await retrying(rules, () => daosInit({ agentDir }));
+  const daos = await reachAgent(agentDir);
   try {
     const pool = await daos.poolConnect(poolLabel, { mode: 'rw' });
     const containers = await pool.contList();

@@ -108,7 +108,12 @@ class Demo {
   private async startSystem(title: string): Promise<void> {
     this.controller.signal.throwIfAborted();
     const started = Date.now();
-    this.system ??= new LocalSystem({ dir: join(this.work, 'system'), engines: this.engines, restartsEngines: this.engines === 1 });
+    this.system ??= new LocalSystem({
+      dir: join(this.work, 'system'),
+      secure: true,
+      engines: this.engines,
+      restartsEngines: this.engines === 1,
+    });
     await this.system.start();
     say(`${title}: ready in ${seconds(Date.now() - started)} s`);
   }

@@ -1,23 +1,14 @@
 import { createHash } from 'node:crypto';
-import {
-  existsSync,
-  mkdirSync,
-  readFileSync,
-  readdirSync,
-  readlinkSync,
-  rmSync,
-  statSync,
-  symlinkSync,
-  unlinkSync,
-  lstatSync,
-} from 'node:fs';
+import { existsSync, mkdirSync, readdirSync, readlinkSync, rmSync, statSync, symlinkSync, unlinkSync, lstatSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
-import { replaceFile, syncFolder } from '@daos/gurt';
+import { syncFolder } from '@daos/gurt';
 import { stringify } from 'yaml';
 
+import { LOOPBACK, findNetwork, type Network } from './network.js';
 import { planSizes, type TierSizes } from './sizes.js';
+import { writeState } from './state_file.js';
 import { damagedConfig, readStoredServer } from './stored_config.js';
 
 /** The kernel's limit for a Unix socket's path, less the longest socket name that lives below the run folder. */
@@ -39,6 +30,12 @@ export interface FolderOptions {
   readonly fabricPort?: number | undefined;
   /** What `daos_server cert generate` has made: everybody, engines and clients too, shows certificates. Default: nobody does. */
   readonly certificates?: string | undefined;
+  /** The control plane uses certificates that the system generates for itself. Default: if an earlier start has, or with `listen`. */
+  readonly secure?: boolean | undefined;
+  /** An address or interface of this host, at which other hosts reach the system with TLS. Default: loopback only. */
+  readonly listen?: string | undefined;
+  /** Pools can outgrow the storage sizes of the configuration, as far as the disk has room. */
+  readonly growsWithDisk?: boolean | undefined;
   /** False: an engine that has crashed stays down. Default: its server restarts it. */
   readonly restartsEngines?: boolean | undefined;
   /** Variables that engines get beside those of the configuration, such as `SWIM_SUSPECT_TIMEOUT`. */
@@ -59,14 +56,29 @@ export interface ServerPlan {
 /** Paths of a local system, all below one folder. */
 export class SystemFolder {
   readonly dir: string;
+  readonly network: Network;
 
   constructor(
     dir: string,
-    private readonly certificates?: string,
+    private readonly options: Pick<FolderOptions, 'certificates' | 'secure' | 'listen' | 'growsWithDisk'> = {},
   ) {
     this.dir = resolve(dir);
+    this.network = options.listen === undefined ? LOOPBACK : findNetwork(options.listen);
   }
 
+  /** The directory of the certificates that the system generates for itself, if it uses them. */
+  get ownCertificates(): string | undefined {
+    const dir = join(this.dir, 'certs');
+    const { certificates, listen, secure = listen !== undefined || existsSync(dir) } = this.options;
+    return secure && certificates === undefined ? dir : undefined;
+  }
+  /** For a shell to source. */
+  get env(): string {
+    return join(this.dir, 'env');
+  }
+  get s3Env(): string {
+    return join(this.dir, 's3.env');
+  }
   /** Configuration of one server: `daos_server.yml`, `daos_server.1.yml`, ... */
   serverConfig(index: number): string {
     return join(this.dir, index === 0 ? 'daos_server.yml' : `daos_server.${index}.yml`);
@@ -116,6 +128,7 @@ export class SystemFolder {
     }
     const short = join(tmpdir(), `daos-${createHash('sha256').update(this.dir).digest('hex').slice(0, 12)}`);
     mkdirSync(short, { recursive: true, mode: 0o755 });
+    if (lstatSync(short).uid !== process.geteuid?.()) throw new Error(`${short} belongs to another user: remove it, or set TMPDIR`);
     rmSync(this.runDir, { recursive: true, force: true });
     symlinkSync(short, this.runDir);
     return short;
@@ -142,7 +155,8 @@ export class SystemFolder {
     const engineCount = servers.reduce((sum, server) => sum + server.engines.length, 0);
     this.checkStorageOf(engineCount);
     const sizes = planSizes(this.dir, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
-    const hosts = servers.length === 1 ? ['127.0.0.1'] : servers.map((server) => `127.0.0.1:${server.port}`);
+    const { address } = this.network;
+    const hosts = servers.length === 1 ? [address] : servers.map((server) => `${address}:${server.port}`);
     const [{ port } = { port: 0 }] = servers;
     // The first server's file comes last: a system exists from then on, with the files of all its servers.
     for (const [index, server] of [...servers.entries()].reverse()) {
@@ -151,17 +165,20 @@ export class SystemFolder {
         this.serverFile(index, server, { replicas: hosts, socketDir, sizes, engineEnv, restartsEngines }),
       );
     }
-    const common = { name: 'daos_server', port };
-    const agent = {
-      ...common,
+    await this.writeAgentConfig(hosts, port, socketDir);
+    await writeConfig(this.controlConfig, { name: 'daos_server', port, transport_config: this.transport('admin'), hostlist: hosts });
+    await syncFolder(dirname(this.dir));
+  }
+
+  writeAgentConfig(hosts: readonly string[], port: number, socketDir: string): Promise<void> {
+    return writeConfig(this.agentConfig, {
+      name: 'daos_server',
+      port,
       transport_config: this.transport('agent'),
       access_points: hosts,
       runtime_dir: socketDir,
       log_file: join(this.logDir, 'daos_agent.log'),
-    };
-    await writeConfig(this.agentConfig, agent);
-    await writeConfig(this.controlConfig, { ...common, transport_config: this.transport('admin'), hostlist: hosts });
-    await syncFolder(dirname(this.dir));
+    });
   }
 
   /** Without this check, a start after the loss of the configuration would leave out engines that hold data. */
@@ -173,10 +190,13 @@ export class SystemFolder {
   }
 
   private transport(component: 'server' | 'agent' | 'admin'): object {
-    const { certificates: dir } = this;
+    const { certificates, listen } = this.options;
+    const dir = certificates ?? this.ownCertificates;
     if (dir === undefined) return INSECURE;
     const files = { ca_cert: join(dir, 'daosCA.crt'), cert: join(dir, `${component}.crt`), key: join(dir, `${component}.key`) };
-    return component === 'server' ? { ...files, client_cert_dir: join(dir, 'clients'), secure_fabric: true } : files;
+    return component === 'server'
+      ? { ...files, client_cert_dir: join(dir, 'clients'), secure_fabric: (certificates ?? listen) !== undefined }
+      : files;
   }
 
   private serverFile(index: number, plan: ServerPlan, { replicas, socketDir, sizes, engineEnv, restartsEngines }: SystemSettings): object {
@@ -186,6 +206,8 @@ export class SystemFolder {
       port: plan.port,
       transport_config: this.transport('server'),
       provider: 'ofi+tcp',
+      ...(this.network !== LOOPBACK && { control_iface: this.network.iface }),
+      ...(this.options.growsWithDisk && { single_file_system: true }),
       socket_dir: index === 0 ? socketDir : join(socketDir, `s${index}`),
       control_log_file: this.serverLog(index),
       ...(!restartsEngines && { disable_engine_auto_restart: true }),
@@ -195,7 +217,7 @@ export class SystemFolder {
         return {
           targets: engine.targets,
           nr_xs_helpers: 0,
-          fabric_iface: 'lo',
+          fabric_iface: this.network.iface,
           fabric_iface_port: engine.fabricPort,
           log_file: join(this.logDir, `daos_engine.${number}.log`),
           env_vars: Object.entries(engineEnv).map(([name, value]) => `${name}=${value}`),
@@ -214,10 +236,8 @@ export class SystemFolder {
   }
 }
 
-/** Durable when it resolves. A file that is up to date is left alone. */
-async function writeConfig(path: string, config: object): Promise<void> {
-  const text = HEADER + stringify(config);
-  if (!existsSync(path) || readFileSync(path, 'utf8') !== text) await replaceFile(path, text, 0o644);
+function writeConfig(path: string, config: object): Promise<void> {
+  return writeState(path, HEADER + stringify(config), 0o644);
 }
 
 /** What the configurations of all servers have in common. */
@@ -245,6 +265,7 @@ export function checkFolderOptions(options: FolderOptions): void {
   checkCount('--engines', options.engines, ENGINES_MAX);
   checkCount('--servers', options.servers, SERVERS_MAX);
   if ((options.servers ?? 1) % 2 === 0) throw new Error('--servers must be odd: an even number of replicas adds no fault tolerance');
+  if (options.secure === false && options.listen !== undefined) throw new Error('--listen needs certificates: omit --insecure');
   checkCount('--port', options.port, 65_535);
   checkCount('--fabric-port', options.fabricPort, 65_535);
 }

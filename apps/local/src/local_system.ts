@@ -1,27 +1,28 @@
-import { existsSync, rmSync, statfsSync } from 'node:fs';
+import { statSync, statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { isDaosError, programScript } from '@daos/common';
+import { isDaosError } from '@daos/common';
 import { formatBytes } from '@daos/control';
-import { PortClaims, pollUntil } from '@daos/gurt';
+import { PortClaims, errorMessage } from '@daos/gurt';
 
+import { ensureCertificates, renewAgedCertificates } from './access/certificates.js';
 import { Administrator, ensureContainer } from './administrator.js';
+import { LocalAgent } from './clients/agent.js';
+import { installedProgram } from './clients/client_host.js';
+import { Supervisor } from './clients/supervisor.js';
 import { EngineWatch } from './engine_watch.js';
-import { FolderLock } from './folder_lock.js';
 import { SystemFolder, checkFolderOptions, type FolderOptions } from './folder.js';
+import { FolderLock, type LockHandler } from './folder_lock.js';
 import { planServers, replanServers } from './plan.js';
 import { ManagedProcess, childPids } from './process.js';
-import { tierRatioOf } from './sizes.js';
+import { tierBytesFor, tierRatioOf } from './sizes.js';
 
 const READY_TIMEOUT_MS = 180_000;
 /** More for each engine: they all start at once, and on a small machine one after another. */
 const READY_TIMEOUT_PER_ENGINE_MS = 10_000;
 /** A file system with less free space counts as full. */
 const FREE_BYTES_MIN = 2 ** 20;
-const STOP_TIMEOUT_MS = 30_000;
-/** An agent that has ended sooner so often in a row would do so again. */
-const AGENT_LIFE_MIN_MS = 5_000;
-const AGENT_SOON_ENDS_MAX = 3;
+const RENEWAL_CHECK_MS = 24 * 3600 * 1000;
 
 export const POOL_LABEL = 'tank';
 export const CONTAINER_LABEL = 'home';
@@ -29,6 +30,9 @@ export const CONTAINER_LABEL = 'home';
 export interface LocalSystemOptions extends FolderOptions {
   /** Bytes of the default pool, over all engines and tiers. An existing pool is grown to it; it cannot shrink. */
   readonly size?: bigint | undefined;
+  /** Instead of `size`: the bytes of files that the default pool holds at least. */
+  readonly capacity?: bigint | undefined;
+  readonly onRequest?: LockHandler;
   /** Told about every step, for progress lines. */
   readonly onStep?: (step: string) => void;
   /** Environment of one server's process beside this one's; of it, its engines get `NODE_OPTIONS`. */
@@ -54,14 +58,15 @@ export class LocalSystem {
   private readonly ports = new PortClaims();
   private servers: ManagedProcess[] = [];
   private serverCount = 0;
-  private agent: ManagedProcess | undefined;
+  private agent: LocalAgent | undefined;
+  private supervisor: Supervisor | undefined;
+  private renewal: NodeJS.Timeout | undefined;
   private admin: Administrator | undefined;
   private isCancelled = false;
-  private isStopping = false;
 
   constructor(private readonly options: LocalSystemOptions) {
     checkFolderOptions(options);
-    this.folder = new SystemFolder(options.dir, options.certificates);
+    this.folder = new SystemFolder(options.dir, options);
   }
 
   get controlConfig(): string {
@@ -75,11 +80,13 @@ export class LocalSystem {
 
   async start(): Promise<void> {
     this.isCancelled = false;
-    this.isStopping = false;
+    this.supervisor = new Supervisor(this.options.onStep);
+    this.checkOwner();
     const socketDir = this.folder.prepare();
     this.reportFullDisk();
-    this.lock = await FolderLock.take(socketDir, this.folder.dir);
+    this.lock = await FolderLock.take(socketDir, this.folder.dir, this.options.onRequest);
     try {
+      await this.prepareCertificates();
       const engineCount = await this.configure(socketDir);
       await this.startServers(engineCount);
       await this.startAgent();
@@ -96,18 +103,16 @@ export class LocalSystem {
     this.admin?.[Symbol.dispose]();
   }
 
-  /**
-   * Resolves with a description when a process of the system ends that was not asked to. An agent is started again: it holds nothing, and
-   * clients find the new one. It is told when it keeps ending.
-   */
+  /** Resolves with a description when a server ends. From this call on, an agent that dies is restarted. */
   unexpectedExit(): Promise<string> {
-    return Promise.race([...this.servers.map(describeEnd), this.keepAgent()]);
+    if (this.agent) this.supervisor?.watch(this.agent);
+    return Promise.race(this.servers.map((server) => server.describeEnd()));
   }
 
   /** Orderly: agent first, then the servers, which stop their engines. True when all ended by themselves with 0. */
   async stop(): Promise<boolean> {
-    this.isStopping = true;
-    const agentEnded = await stopOne(this.agent);
+    await this.supervisor?.close();
+    const agentEnded = await stopOne(this.agent?.process);
     const serversEnded = await Promise.all(this.servers.map(stopOne));
     await this.release();
     return agentEnded && serversEnded.every(Boolean);
@@ -115,12 +120,12 @@ export class LocalSystem {
 
   /** SIGKILL for every process at once, as a power cut would. */
   async killAll(): Promise<void> {
-    this.isStopping = true;
+    const closing = this.supervisor?.close();
     const engines = this.enginePids();
     const processes = this.processes();
     for (const process of processes) process.kill('SIGKILL');
     for (const pid of engines) killPid(pid);
-    await Promise.all(processes.map((process) => process.exited));
+    await Promise.all([closing, ...processes.map((process) => process.exited)]);
     await this.release();
   }
 
@@ -152,7 +157,7 @@ export class LocalSystem {
   }
 
   get agentPid(): number | undefined {
-    return this.agent?.pid;
+    return this.agent?.process.pid;
   }
 
   /** Pids of the engine processes, of one server or of all. */
@@ -164,21 +169,44 @@ export class LocalSystem {
   /** How a program of DAOS is started. */
   program(app: string, name: string, ...args: string[]): [string, ...string[]] {
     const { programsDir } = this.options;
-    return programsDir === undefined ? [process.execPath, programScript(app, name), ...args] : [join(programsDir, name), ...args];
+    return programsDir === undefined ? installedProgram(app, name, ...args) : [join(programsDir, name), ...args];
   }
 
-  private processes(): ManagedProcess[] {
-    return this.agent ? [...this.servers, this.agent] : [...this.servers];
+  /** The servers and the agent. */
+  processes(): ManagedProcess[] {
+    return this.agent ? [...this.servers, this.agent.process] : [...this.servers];
   }
 
   private async release(): Promise<void> {
     this.admin?.[Symbol.dispose]();
     this.admin = undefined;
     await this.ports.release();
-    await this.lock?.release();
+    clearInterval(this.renewal);
+    this.lock?.release();
     this.lock = undefined;
     this.servers = [];
     this.agent = undefined;
+  }
+
+  /** Keys that another user generated would lock the owner out. */
+  private checkOwner(): void {
+    const { folder } = this;
+    if (!folder.exists || folder.ownCertificates === undefined) return;
+    const { uid } = statSync(folder.serverConfig(0));
+    if (uid !== process.geteuid?.())
+      throw new Error(`the system in ${folder.dir} belongs to the user with ID ${uid}: start it as that user`);
+  }
+
+  private async prepareCertificates(): Promise<void> {
+    const dir = this.folder.ownCertificates;
+    if (dir === undefined) return;
+    await ensureCertificates(dir);
+    const renew = (): Promise<void> =>
+      renewAgedCertificates(dir).catch((error: unknown) =>
+        this.options.onStep?.(`WARNING: the certificates were not renewed: ${errorMessage(error)}`),
+      );
+    await renew();
+    this.renewal = setInterval(() => void renew(), RENEWAL_CHECK_MS).unref();
   }
 
   private reportFullDisk(): void {
@@ -220,40 +248,20 @@ export class LocalSystem {
 
   private async startAgent(): Promise<void> {
     this.options.onStep?.('starting daos_agent');
-    const socket = join(this.folder.runDir, 'daos_agent.sock');
-    // One that a killed agent left would look like the new one's.
-    rmSync(socket, { force: true });
-    this.agent = ManagedProcess.start('daos_agent', this.program('agent', 'daos_agent', '-o', this.folder.agentConfig), {
-      cwd: this.folder.dir,
-      logFile: join(this.folder.logDir, 'daos_agent.out'),
-    });
-    await this.whileRunning([this.agent], waitForPath(socket));
-  }
-
-  private async keepAgent(): Promise<string> {
-    for (let soonEnds = 0; ;) {
-      const { agent } = this;
-      const startedMs = performance.now();
-      const end = agent && (await describeEnd(agent));
-      if (end === undefined || this.isStopping) return new Promise(() => undefined);
-      soonEnds = performance.now() - startedMs < AGENT_LIFE_MIN_MS ? soonEnds + 1 : 0;
-      if (soonEnds > AGENT_SOON_ENDS_MAX) return end;
-      this.options.onStep?.(end);
-      try {
-        await this.startAgent();
-      } catch (error) {
-        return (error as Error).message;
-      }
-    }
+    this.agent = new LocalAgent(this);
+    await this.agent.untilReady();
   }
 
   private async createDefaults(): Promise<void> {
     const admin = this.requireAdmin();
-    const { size } = this.options;
+    const { size, capacity } = this.options;
+    const tierBytes = capacity === undefined ? undefined : tierBytesFor(capacity, this.folder.readPlan());
     if (!(await admin.hasPool(POOL_LABEL))) {
       this.options.onStep?.(`creating pool ${POOL_LABEL}`);
       const tierRatio = tierRatioOf(this.folder.readSizes());
-      await admin.createPool(POOL_LABEL, size === undefined ? undefined : { totalBytes: size, tierRatio });
+      await admin.createPool(POOL_LABEL, size === undefined ? tierBytes && { tierBytes } : { totalBytes: size, tierRatio });
+    } else if (tierBytes) {
+      await this.growPool(tierBytes);
     } else if (size !== undefined) {
       this.options.onStep?.(`resizing pool ${POOL_LABEL} to ${formatBytes(size)}`);
       await admin.resizePool(POOL_LABEL, size).catch((error: unknown) => {
@@ -264,6 +272,17 @@ export class LocalSystem {
     }
     this.options.onStep?.(`opening pool ${POOL_LABEL}`);
     await ensureContainer(this.agentDir, POOL_LABEL, CONTAINER_LABEL);
+  }
+
+  /** A service has to start with its usual options, also after the pool was grown or the disk has filled. */
+  private async growPool(tierBytes: readonly [bigint, bigint]): Promise<void> {
+    try {
+      if (!(await this.requireAdmin().growPool(POOL_LABEL, tierBytes)))
+        this.options.onStep?.(`pool ${POOL_LABEL} is larger than --size, and cannot shrink`);
+    } catch (error) {
+      if (!isDaosError(error, 'NOSPACE')) throw error;
+      this.options.onStep?.(`WARNING: pool ${POOL_LABEL} was not resized: ${error.detail}`);
+    }
   }
 
   private requireAdmin(): Administrator {
@@ -287,18 +306,8 @@ function isDiskFull(path: string): boolean {
   return bavail * bsize < FREE_BYTES_MIN;
 }
 
-async function describeEnd({ name, logFile, exited }: ManagedProcess): Promise<string> {
-  const { code, signal } = await exited;
-  return `${name} exited with ${signal ?? `code ${code}`}; see ${logFile}`;
-}
-
 async function stopOne(process: ManagedProcess | undefined): Promise<boolean> {
-  return process?.isRunning ? process.stop(STOP_TIMEOUT_MS) : true;
-}
-
-async function waitForPath(path: string): Promise<void> {
-  const exists = await pollUntil(() => existsSync(path), { everyMs: 20, timeoutMs: READY_TIMEOUT_MS });
-  if (!exists) throw new Error(`${path} did not appear within ${READY_TIMEOUT_MS / 1000} s`);
+  return process?.isRunning ? process.stop() : true;
 }
 
 function killPid(pid: number): void {

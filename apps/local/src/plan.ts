@@ -70,7 +70,9 @@ export async function replanServers(
   const servers: ServerPlan[] = [];
   let engineNumber = 0;
   for (const [index, server] of old.entries()) {
-    const port = await ports.take(1, options.port === undefined ? undefined : options.port + index, server.port);
+    // Other hosts know this port from their invitations.
+    const invited = options.listen === undefined || isCopy ? undefined : server.port;
+    const port = await ports.take(1, options.port === undefined ? invited : options.port + index, server.port);
     const engines: EnginePlan[] = [];
     for (const { targets, fabricPort } of server.engines) {
       const length = SYSTEM_TAGS + targets;

@@ -1,11 +1,20 @@
 import { spawn, type ChildProcess } from 'node:child_process';
-import { closeSync, openSync, readFileSync, readdirSync } from 'node:fs';
+import { closeSync, fstatSync, openSync, readFileSync, readSync, readdirSync } from 'node:fs';
+
+import { pollUntil } from '@daos/gurt';
+
+const READY_TIMEOUT_MS = 180_000;
+const STOP_TIMEOUT_MS = 30_000;
+const POLL_MS = 20;
+const TAIL_BYTES = 16 * 1024;
 
 /** A child process of the local system, with its output in a log file. */
 export class ManagedProcess {
   readonly pid: number;
   /** Resolves when the process has ended. */
   readonly exited: Promise<{ code: number | null; signal: NodeJS.Signals | null }>;
+  /** The start of its standard output, with `readsOutput`. */
+  output = '';
   private running = true;
 
   private constructor(
@@ -13,8 +22,10 @@ export class ManagedProcess {
     readonly logFile: string,
     private readonly child: ChildProcess,
   ) {
+    child.on('error', () => undefined);
     if (child.pid === undefined) throw new Error(`${name} could not be started`);
     this.pid = child.pid;
+    child.stdout?.on('data', (chunk: Buffer) => (this.output = (this.output + chunk.toString()).slice(0, TAIL_BYTES)));
     this.exited = new Promise((resolve) => {
       child.once('exit', (code, signal) => {
         this.running = false;
@@ -30,14 +41,14 @@ export class ManagedProcess {
   static start(
     name: string,
     [command, ...args]: readonly [string, ...string[]],
-    options: { cwd: string; logFile: string; env?: NodeJS.ProcessEnv },
+    options: { cwd: string; logFile: string; env?: NodeJS.ProcessEnv; readsOutput?: boolean },
   ): ManagedProcess {
     const log = openSync(options.logFile, 'a');
     try {
       const child = spawn(command, args, {
         cwd: options.cwd,
         env: { ...process.env, DAOS_PARENT_WATCH: '1', ...options.env },
-        stdio: ['pipe', log, log],
+        stdio: ['pipe', options.readsOutput ? 'pipe' : log, log],
         detached: true,
       });
       child.stdin?.on('error', () => undefined);
@@ -51,12 +62,27 @@ export class ManagedProcess {
     return this.running;
   }
 
+  /** If it does not get ready, it is stopped, and the error has `failure` and the end of its log. */
+  async untilReady(isReady: () => boolean, failure: string, signal?: AbortSignal): Promise<void> {
+    await pollUntil(() => !this.running || signal?.aborted === true || isReady(), { everyMs: POLL_MS, timeoutMs: READY_TIMEOUT_MS });
+    if (this.running && isReady()) return;
+    const reason = this.running ? `no response from ${this.name}; see ${this.logFile}` : this.logTail(1);
+    await this.stop();
+    throw new Error(`${failure}: ${reason}`);
+  }
+
+  /** Resolves when the process has ended. */
+  async describeEnd(): Promise<string> {
+    const { code, signal } = await this.exited;
+    return `${this.name} exited with ${signal ?? `code ${code}`}; see ${this.logFile}`;
+  }
+
   kill(signal: NodeJS.Signals): void {
     if (this.running) this.child.kill(signal);
   }
 
   /** SIGTERM, then SIGKILL when the process has not ended after `timeoutMs`. True when it ended by itself with 0. */
-  async stop(timeoutMs: number): Promise<boolean> {
+  async stop(timeoutMs = STOP_TIMEOUT_MS): Promise<boolean> {
     if (!this.running) return false;
     this.kill('SIGTERM');
     const timer = setTimeout(() => this.kill('SIGKILL'), timeoutMs);
@@ -68,10 +94,19 @@ export class ManagedProcess {
   /** Last lines of the log, for an error message. */
   logTail(lines = 5): string {
     try {
-      return readFileSync(this.logFile, 'utf8').trimEnd().split('\n').slice(-lines).join('\n');
+      return readTail(this.logFile).trimEnd().split('\n').slice(-lines).join('\n');
     } catch {
       return '';
     }
+  }
+}
+
+function readTail(path: string): string {
+  const [file, buffer] = [openSync(path, 'r'), Buffer.alloc(TAIL_BYTES)];
+  try {
+    return buffer.toString('utf8', 0, readSync(file, buffer, 0, TAIL_BYTES, Math.max(0, fstatSync(file).size - TAIL_BYTES)));
+  } finally {
+    closeSync(file);
   }
 }
 

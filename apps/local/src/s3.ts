@@ -1,79 +1,117 @@
-import { readFileSync, rmSync } from 'node:fs';
-import { userInfo } from 'node:os';
-import { join } from 'node:path';
+import { X509Certificate } from 'node:crypto';
+import { isIP } from 'node:net';
 
-import { daosInit } from '@daos/client';
-import { pollUntil, replaceFile } from '@daos/gurt';
-import { AccessKeys, lookUpUser, type AccessKey } from '@daos/s3/keys';
+import { readPem } from '@daos/gurt';
+import { shellExports } from '@daos/gurt/internal';
+import type { AccessKey, Credentials } from '@daos/s3/keys';
 
-import { POOL_LABEL, type LocalSystem } from './local_system.js';
-import { ManagedProcess } from './process.js';
+import { ensureContainer } from './administrator.js';
+import { spawnOn, type ClientHost } from './clients/client_host.js';
+import { ensureAccessKey } from './clients/s3_key.js';
+import type { Restartable } from './clients/supervisor.js';
+import { POOL_LABEL } from './local_system.js';
+import { LOOPBACK } from './network.js';
+import type { ManagedProcess } from './process.js';
+import { writeState } from './state_file.js';
 
-const READY_TIMEOUT_MS = 60_000;
-const STOP_TIMEOUT_MS = 30_000;
-const POLL_MS = 50;
+const SERVING = /^Serving .* at \S+:(\d+)\n/m;
+const ALL_ADDRESSES = ['0.0.0.0', '[::]'];
 
-/** A `daos_s3` for the system's pool on loopback, with an access key of the current user. */
-export class LocalGateway {
+/** Those without a comment are the options of `daos_s3`. */
+export interface LocalGatewayOptions {
+  /** Default: loopback. An IPv6 address has brackets. */
+  readonly host?: string;
+  /** Default: generated ones. */
+  readonly credentials?: Credentials | undefined;
+  /** Created unless they exist. */
+  readonly bucket?: readonly string[];
+  readonly tlsCert?: string;
+  readonly tlsKey?: string;
+  readonly allowAnonymous?: boolean;
+  readonly corsOrigin?: readonly string[];
+  readonly domain?: readonly string[];
+  /** Cancels the start. */
+  readonly signal?: AbortSignal;
+}
+
+/** A `daos_s3` for the system's pool, with an access key of the current user. */
+export class LocalGateway implements Restartable {
   private constructor(
+    /** For clients on this host. */
     readonly url: string,
     readonly key: AccessKey,
     /** Sets the endpoint and the credentials when a shell sources it. */
     readonly envFile: string,
-    readonly process: ManagedProcess,
+    public process: ManagedProcess,
+    private readonly relaunch: (signal: AbortSignal) => Promise<ManagedProcess>,
   ) {}
 
-  /** Port 0 is any free one. The key of an earlier start is kept unless it was revoked. */
-  static async start(system: LocalSystem, port: number, addedEnv: NodeJS.ProcessEnv = {}): Promise<LocalGateway> {
-    const { dir, logDir } = system.folder;
-    const [envFile, logFile] = [join(dir, 's3.env'), join(logDir, 'daos_s3.out')];
-    const key = await accessKeyOf(system, envFile);
-    rmSync(logFile, { force: true });
-    const command = system.program('s3', 'daos_s3', '--pool', POOL_LABEL, '--listen', `127.0.0.1:${port}`, '--drain-timeout', '5');
-    const process = ManagedProcess.start('daos_s3', command, {
-      cwd: dir,
-      logFile,
-      env: { ...addedEnv, DAOS_AGENT_DRPC_DIR: system.agentDir },
-    });
-    const servedUrl = (): string | undefined => /^Serving .* at (http:\S+)$/m.exec(process.logTail(100))?.[1];
-    await pollUntil(() => servedUrl() !== undefined || !process.isRunning, { everyMs: POLL_MS, timeoutMs: READY_TIMEOUT_MS });
-    const url = servedUrl();
-    if (url === undefined) {
-      await process.stop(STOP_TIMEOUT_MS);
-      throw new Error(`the S3 gateway did not start: ${process.logTail(1)}`);
+  /** Port 0 is any free one. The key and the buckets exist before the port opens. */
+  static async start(
+    system: ClientHost,
+    port: number,
+    addedEnv: NodeJS.ProcessEnv = {},
+    options: LocalGatewayOptions = {},
+  ): Promise<LocalGateway> {
+    const { folder } = system;
+    const key = await ensureAccessKey(folder, options.credentials);
+    for (const bucket of options.bucket ?? []) await ensureContainer(folder.runDir, POOL_LABEL, bucket);
+    const launch = async (at: number, signal: AbortSignal | undefined): Promise<ManagedProcess> => {
+      const process = spawnOn(system, ['s3', 'daos_s3', ...argumentsOf(at, options)], { env: addedEnv, readsOutput: true });
+      await process.untilReady(() => SERVING.test(process.output), 'the S3 gateway did not start', signal);
+      return process;
+    };
+    const process = await launch(port, options.signal);
+    try {
+      const servedPort = Number(SERVING.exec(process.output)?.[1]);
+      const url = `${originOf(options)}:${servedPort}`;
+      const env = { AWS_ENDPOINT_URL: url, AWS_ACCESS_KEY_ID: key.id, AWS_SECRET_ACCESS_KEY: key.secret, AWS_REGION: 'us-east-1' };
+      await writeState(folder.s3Env, shellExports(env));
+      return new LocalGateway(url, key, folder.s3Env, process, (signal) => launch(servedPort, signal));
+    } catch (error) {
+      await process.stop();
+      throw error;
     }
-    const env = { AWS_ENDPOINT_URL: url, AWS_ACCESS_KEY_ID: key.id, AWS_SECRET_ACCESS_KEY: key.secret, AWS_REGION: 'us-east-1' };
-    const lines = Object.entries(env).map(([name, value]) => `export ${name}=${value}\n`);
-    await replaceFile(envFile, lines.join(''));
-    return new LocalGateway(url, key, envFile, process);
+  }
+
+  async restart(signal: AbortSignal): Promise<void> {
+    this.process = await this.relaunch(signal);
   }
 
   /** Resolves with a message when the gateway ends. */
-  async unexpectedExit(): Promise<string> {
-    const { code, signal } = await this.process.exited;
-    return `daos_s3 ended with ${signal ?? `code ${code}`}; see ${this.process.logFile}`;
+  unexpectedExit(): Promise<string> {
+    return this.process.describeEnd();
   }
 
   /** True when it ended cleanly. */
   stop(): Promise<boolean> {
-    return this.process.stop(STOP_TIMEOUT_MS);
+    return this.process.stop();
   }
 }
 
-async function accessKeyOf(system: LocalSystem, envFile: string): Promise<AccessKey> {
-  await using daos = await daosInit({ agentDir: system.agentDir });
-  await using keys = await AccessKeys.open(await daos.poolConnect(POOL_LABEL), { create: true });
-  const earlier = await keys.find(earlierKeyId(envFile) ?? '');
-  if (earlier) return earlier;
-  const identity = await lookUpUser(userInfo().username);
-  if (!identity) throw new Error('the S3 gateway needs a user that has a name on this host');
-  return await keys.create(identity);
+function argumentsOf(
+  port: number,
+  { host = LOOPBACK.address, tlsCert, tlsKey, allowAnonymous, corsOrigin, domain }: LocalGatewayOptions,
+): string[] {
+  const valued = {
+    pool: POOL_LABEL,
+    listen: `${host}:${port}`,
+    'drain-timeout': '5',
+    'tls-cert': tlsCert,
+    'tls-key': tlsKey,
+    'cors-origin': corsOrigin,
+    domain,
+  };
+  const words = Object.entries(valued).flatMap(([name, values = []]) => [values].flat().flatMap((value) => [`--${name}`, value]));
+  return allowAnonymous ? [...words, '--allow-anonymous'] : words;
 }
 
-function earlierKeyId(envFile: string): string | undefined {
-  try {
-    return /AWS_ACCESS_KEY_ID=(\w+)/.exec(readFileSync(envFile, 'utf8'))?.[1];
-  } catch {
-    return undefined;
-  }
+/** With TLS, clients need a name that the certificate has. */
+function originOf({ host = LOOPBACK.address, tlsCert }: LocalGatewayOptions): string {
+  const reachable = ALL_ADDRESSES.includes(host) ? LOOPBACK.address : host;
+  if (tlsCert === undefined) return `http://${reachable}`;
+  const [certificate, bare] = [new X509Certificate(readPem(tlsCert)), reachable.replace(/[[\]]/g, '')];
+  const isCertified = (isIP(bare) ? certificate.checkIP(bare) : certificate.checkHost(bare)) !== undefined;
+  const [, firstName = reachable] = /(?:DNS|IP Address):([\w.-]+)(?:,|$)/.exec(certificate.subjectAltName ?? '') ?? [];
+  return `https://${isCertified ? reachable : firstName}`;
 }

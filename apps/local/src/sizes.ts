@@ -2,7 +2,18 @@ import { statfsSync } from 'node:fs';
 
 import { formatBytes } from '@daos/control';
 
+import type { ServerPlan } from './folder.js';
+
+const MIB = 2 ** 20;
 const GIB = 2 ** 30;
+/** What aggregation reserves of a target's data tier. */
+const DATA_RESERVE_BYTES = 40 * MIB;
+/** For partly used blocks. */
+const DATA_EXTRA_SHARE = 0.03;
+/** Chunks of 1 MiB are placed by a hash, and the fullest target decides: this many standard deviations. */
+const IMBALANCE = 4;
+/** Beyond this the metadata tier borrows from the data tier. */
+const METADATA = { share: 0.2, bytesMinPerTarget: 32 * MIB, bytesMaxPerEngine: 3 * GIB };
 /** Share of the free disk space that a new system may use at most, unless it is given a pool size. */
 const DISK_SHARE = 0.5;
 /** Share of the storage that the default pool takes; the rest is for pools that the user creates. */
@@ -38,6 +49,16 @@ export function planSizes(dir: string, engines: number, present: TierSizes | und
     );
   }
   return raised;
+}
+
+/** The tiers of each rank, for a pool that holds `capacity` bytes of files without redundancy. */
+export function tierBytesFor(capacity: bigint, servers: readonly ServerPlan[]): [metadata: bigint, data: bigint] {
+  const engines = servers.flatMap((server) => server.engines);
+  const [bytes, targets] = [Number(capacity) / engines.length, engines[0]?.targets ?? 1];
+  const metadata = Math.max(Math.min(bytes * METADATA.share, METADATA.bytesMaxPerEngine), targets * METADATA.bytesMinPerTarget);
+  const imbalance = IMBALANCE * Math.sqrt((bytes / targets) * MIB * (1 - 1 / (targets * engines.length)));
+  const data = bytes * (1 + DATA_EXTRA_SHARE) + targets * (DATA_RESERVE_BYTES + imbalance);
+  return [BigInt(Math.ceil(metadata)), BigInt(Math.ceil(data))];
 }
 
 /** The share of each tier in the storage. */

@@ -55,6 +55,7 @@ const TESTS: SettingsAudit['tests'] = {
   core_dump_filter: 'apps/server: starts engines with core_dump_filter',
   'control_metadata.path': REFUSED,
   'control_metadata.device': 'apps/server: refuses fault_cb',
+  single_file_system: 'tests: with single_file_system grows beyond',
   disable_engine_auto_restart: 'apps/server: with disable_engine_auto_restart',
   engine_auto_restart_min_delay: 'apps/server: restarted again when their restart fails',
   'support_config.file_transfer_exec': 'apps/server: sends them away with the arguments',

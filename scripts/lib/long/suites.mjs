@@ -59,6 +59,7 @@ export const RULES = {
   kubernetes: { prefixes: ['tests/kubernetes/'], artifacts: ['packages'] },
   files: { prefixes: ['tests/files/', 'dfs/'] },
   bindings: { prefixes: ['tests/bindings/'], artifacts: ['packages', 'sanitized-sdk'] },
+  local: { prefixes: ['tests/local/'], artifacts: ['node-packages'] },
   s3: { prefixes: ['tests/s3/'] },
   storage: { prefixes: ['vos/', 'rdb/'] },
   tools: { prefixes: ['tests/tooling/', 'bench/', 'control/'], artifacts: ['sdk'] },

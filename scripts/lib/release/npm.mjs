@@ -30,7 +30,7 @@ export function makeClientPackage(to) {
 
 /**
  * @param {string} programs the trees that `makePrograms` has laid out
- * @param {string} to
+ * @param {string} to has the client package, which comes along for the quickstart's programs
  * @returns {Promise<void>}
  */
 export function makeLocalPackage(programs, to) {
@@ -39,6 +39,7 @@ export function makeLocalPackage(programs, to) {
       const filter = (/** @type {string} */ source) => !PLATFORM_FILES.test(basename(source));
       cpSync(join(programs, path.tree, 'usr', path.part), join(directory, path.part), { recursive: true, filter });
     }
+    cpSync(join(to, `daos-${rootManifest().version}.tgz`), join(directory, 'daos.tgz'));
     copyAddon(join(directory, 'lib/daos/native'));
     strip(join(directory, 'lib/daos/native'));
     const { version: lmdb } = JSON.parse(readFileSync(join(ROOT, 'node_modules/lmdb/package.json'), 'utf8'));

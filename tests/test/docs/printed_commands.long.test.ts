@@ -13,7 +13,7 @@ const ELSEWHERE: readonly (readonly [RegExp, string])[] = [
   [/^npm run pack$|^npx --package/, 'download.long.test.ts'],
   [/^npm test$/, 'whoever runs this'],
 ];
-const START = 'npm start';
+const START = /^(npm|daos_local) start/;
 
 /**
  * A folder as a clone of the repository that was built. `npm start` would first look whether it has to build, which is done when this runs.
@@ -74,7 +74,7 @@ describe('the commands of the first pages, one after the other as printed', () =
   }
 
   async function run(line: string): Promise<void> {
-    if (line.startsWith('export ')) kept.push(line);
+    if (line.startsWith('. ')) kept.push(line);
     const child = shell(line);
     let output = '';
     for (const stream of [child.stdout, child.stderr]) stream?.on('data', (chunk: Buffer) => (output += chunk.toString()));
@@ -88,7 +88,7 @@ describe('the commands of the first pages, one after the other as printed', () =
     expect(others.length).toBeGreaterThan(15);
     let started: string | undefined;
     for (const line of others) {
-      if (!line.startsWith(START)) await run(line);
+      if (!START.test(line)) await run(line);
       else if (line !== started) await start((started = line));
     }
   }, 600_000);

@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { until } from '@daos/gurt/testing';
 
+import { composeService } from '../../src/compose.js';
 import { Container, type Image } from '../../src/kubernetes/container.js';
 import { BUILD_TIMEOUT_MS, ImageBuilder } from '../../src/kubernetes/image_builder.js';
 import { Sandbox } from '../../src/kubernetes/sandbox.js';
@@ -36,7 +37,7 @@ describe("the image's default command", () => {
     await sandbox.remove();
   });
 
-  async function start(volume: string): Promise<Container> {
+  async function start(volume: string, variables: Readonly<Record<string, string>> = {}, ready = 'DAOS is ready'): Promise<Container> {
     const [uid = 0, gid = 0] = config.User.split(':').map(Number);
     const spec = {
       name: 'daos',
@@ -47,10 +48,18 @@ describe("the image's default command", () => {
     };
     const mounts = Object.keys(config.Volumes).map((destination) => ({ source: volume, destination }));
     const hostName = `host${containers.length}`;
-    const container = new Container(sandbox, spec, { image, hostName, networkNamespace: 'single', sharesPids: false, uid, gid, mounts });
+    const container = new Container(sandbox, spec, {
+      image: { ...image, env: [...image.env, ...Object.entries(variables).map((pair) => pair.join('='))] },
+      hostName,
+      networkNamespace: 'single',
+      sharesPids: false,
+      uid,
+      gid,
+      mounts,
+    });
     containers.push(container);
-    await until(() => container.log.includes('DAOS is ready') || !container.isRunning, 250);
-    expect(container.log).toContain('DAOS is ready');
+    await until(() => container.log.includes(ready) || !container.isRunning, 250);
+    expect(container.log).toContain(ready);
     return container;
   }
 
@@ -69,6 +78,25 @@ describe("the image's default command", () => {
     expect(await container.exec('diff', '--recursive', '/etc/daos', '/tmp/etc')).toBe('');
     expect(await container.stop('SIGTERM')).toBe(0);
     expect(container.log).toContain('engine 0 stopped');
+    await start(volume, { DAOS_LOCAL_S3: '9000' }, 'created without DAOS_LOCAL_* variables');
+  });
+
+  it('runs daos_local with the variables of the Compose file', async () => {
+    const volume = join(sandbox.directory, 'compose');
+    mkdirSync(volume);
+    chownSync(volume, 10001, 10001);
+    const { environment, healthcheck } = await composeService('the-secret');
+    let container = await start(volume, environment, 'DAOS system ready');
+    const curl = "curl -fsS --noproxy '*' --aws-sigv4 aws:amz:us-east-1:s3 -u app:the-secret -H x-amz-content-sha256:UNSIGNED-PAYLOAD";
+    await sandbox.script(`ip netns exec single ${curl} -X PUT -d content http://127.0.0.1:9000/uploads/k`);
+    await container.stop('SIGKILL');
+
+    container = await start(volume, environment, 'DAOS system ready');
+    expect(await container.exec(...healthcheck.test.slice(1))).toContain('running');
+    expect(await container.exec('daos', 'filesystem', 'cat', 'daos://tank/uploads/k')).toBe('content');
+    await container.exec('daos_local', 'resize', '8GB');
+    expect(await container.exec('dmg', 'pool', 'list')).toContain('tank');
+    expect(await container.stop('SIGTERM')).toBe(0);
   });
 });
 

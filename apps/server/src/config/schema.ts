@@ -123,6 +123,7 @@ export const serverSchema = z.strictObject({
       allow_spdk_conf_override: z.boolean().optional(),
     })
     .optional(),
+  single_file_system: z.boolean().default(false),
   disable_engine_auto_restart: z.boolean().default(false),
   engine_auto_restart_min_delay: whole.min(0).default(0),
   support_config: z.strictObject({ file_transfer_exec: z.string().optional() }).optional(),

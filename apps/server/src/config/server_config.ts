@@ -71,6 +71,8 @@ export interface ServerConfig {
   readonly faultDomain: FaultDomain;
   readonly clientEnv: readonly string[];
   readonly coreDumpFilter: number;
+  /** All storage of the system is on one file system, whose free space limits the pools. */
+  readonly isSingleFileSystem: boolean;
   readonly autoRestart: boolean;
   readonly autoRestartMinDelayMs: number;
   readonly engines: readonly EngineConfig[];
@@ -157,6 +159,7 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
     faultDomain: faultDomain(file),
     clientEnv: file.client_env_vars,
     coreDumpFilter: file.core_dump_filter,
+    isSingleFileSystem: file.single_file_system,
     autoRestart: !file.disable_engine_auto_restart,
     autoRestartMinDelayMs: (file.engine_auto_restart_min_delay || RESTART_DELAY_SECONDS_DEFAULT) * 1000,
     engines,

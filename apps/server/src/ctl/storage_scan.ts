@@ -30,7 +30,7 @@ export async function storageScan(context: ServerContext, request: StorageScanRe
 }
 
 async function scmNamespace(context: ServerContext, instance: EngineInstance, withUsage: boolean): Promise<ScmNamespace> {
-  const usage = await localUsage(instance, context.ms.localDb?.state.pools ?? []);
+  const usage = await localUsage(instance, context.ms.localDb?.state.pools ?? [], context.config.isSingleFileSystem);
   const { mount } = instance.storage;
   return ScmNamespace.fromPartial({
     uuid: instance.uuid ?? '',
@@ -60,7 +60,9 @@ async function controller(
   const { data } = instance.config;
   const folder = instance.storage.dataFolder ?? '';
   const size = data?.sizeBytes ?? 0n;
-  const usage = withUsage ? (await localUsage(instance, context.ms.localDb?.state.pools ?? [])).data : undefined;
+  const usage = withUsage
+    ? (await localUsage(instance, context.ms.localDb?.state.pools ?? [], context.config.isSingleFileSystem)).data
+    : undefined;
   const device =
     usage &&
     SmdDevice.fromPartial({

@@ -31,20 +31,21 @@ export function allocatedBytes(pools: readonly PoolRecord[], rank: number, tier:
   return sum;
 }
 
-/** Usage of a formatted engine of this host, given the pools of the system. */
-export async function localUsage(instance: EngineInstance, pools: readonly PoolRecord[]): Promise<RankUsage> {
+/** Usage of a formatted engine of this host, given the pools of the system. With `grows`, pools can exceed the configured sizes. */
+export async function localUsage(instance: EngineInstance, pools: readonly PoolRecord[], grows = false): Promise<RankUsage> {
   const { rank } = instance;
   const allocated = (tier: number) => (rank === undefined ? 0n : allocatedBytes(pools, rank, tier));
-  const scm = tierUsage(await instance.storage.scmCapacity(), allocated(0));
+  const scm = tierUsage(await instance.storage.scmCapacity(), allocated(0), grows);
   const data = await instance.storage.dataCapacity();
-  return { scm, data: data && tierUsage(data, allocated(1)) };
+  return { scm, data: data && tierUsage(data, allocated(1), grows) };
 }
 
 /** Configured size less reserve and pools, but no more than the disk can still store. */
-function tierUsage(capacity: TierCapacity, allocated: bigint): TierUsage {
-  const left = capacity.totalBytes - capacity.reserveBytes - allocated;
+function tierUsage(capacity: TierCapacity, allocated: bigint, grows: boolean): TierUsage {
+  const totalBytes = capacity.totalBytes + (grows && allocated > capacity.totalBytes - capacity.reserveBytes ? allocated : 0n);
+  const left = totalBytes - capacity.reserveBytes - allocated;
   const available = left < capacity.freeBytes ? left : capacity.freeBytes;
-  return { totalBytes: capacity.totalBytes, availableBytes: available > 0n ? available : 0n };
+  return { totalBytes, availableBytes: available > 0n ? available : 0n };
 }
 
 /** Usage of any rank: of this host's engines directly, of others by asking their server. */

@@ -15,7 +15,6 @@ import {
   faultNoRanks,
   faultTooFewDomains,
 } from '../../faults.js';
-import { rankUsage } from '../../system/capacity.js';
 import { isCheckerEnabled } from '../../system/check_state.js';
 import { countFaultDomains, encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
@@ -24,7 +23,8 @@ import { confirmReplacements } from '../../system/replacement.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { isEngineAnswer } from '../engine_answer.js';
 import { refuseDestroyedUuid, removePool } from './destroyed.js';
-import { checkRoom, hasDefaultSplit, largestPoolHint, requestedTierBytes, type TierBytes } from './size.js';
+import { requireRoom, usagesOf } from './room.js';
+import { hasDefaultSplit, largestPoolHint, requestedTierBytes, type TierBytes } from './size.js';
 import { withSystemScrubbing } from '../system_scrub.js';
 
 const CREATE_TIMEOUT_MS = 9 * 60_000;
@@ -64,7 +64,7 @@ export class PoolCreator {
     const ranks = members.map((member) => member.rank);
     checkReplicas(request.numSvcReps, ranks.length);
     checkRedundancy(request, db.state.members, ranks);
-    const tierBytes = await this.sizes(db, request, members);
+    const tierBytes = await this.sizes(request, members);
     const engineRequest: PoolCreateReq = {
       ...request,
       properties: withSystemScrubbing(request.properties, db.state.attributes),
@@ -104,9 +104,10 @@ export class PoolCreator {
     });
   }
 
-  private async sizes(db: SystemDb, request: PoolCreateReq, members: readonly Member[]): Promise<TierBytes> {
-    const { harness, transport, config } = this.context;
-    const usages = await Promise.all(members.map((member) => rankUsage(member, db.state.pools, harness, transport)));
+  private async sizes(request: PoolCreateReq, members: readonly Member[]): Promise<TierBytes> {
+    const { config } = this.context;
+    const byRank = await usagesOf(this.context, members);
+    const usages = [...byRank.values()];
     const hasData = usages.every((usage) => usage.data !== undefined);
     const [engine] = config.engines;
     const isFileBacked = engine?.data?.storageClass === 'file';
@@ -116,7 +117,7 @@ export class PoolCreator {
       hasData,
       isFileBacked,
     });
-    for (const [index, usage] of usages.entries()) checkRoom(members[index]?.rank ?? 0, tierBytes, usage, largestPoolHint(request, usages));
+    await requireRoom(this.context, byRank, tierBytes, largestPoolHint(request, usages));
     return tierBytes;
   }
 

@@ -13,7 +13,6 @@ import {
 import type { ServerContext } from '../../context.js';
 import { faultInvalidRanks } from '../../faults.js';
 import type { UnaryHandler } from '../../grpc/chain.js';
-import { rankUsage } from '../../system/capacity.js';
 import { encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
 import { confirmReplacements } from '../../system/replacement.js';
@@ -21,7 +20,7 @@ import { isRetired } from '../../system/retired_ranks.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { forwardToPool } from './forward.js';
 import type { PoolLocks } from './locks.js';
-import { checkRoom } from './size.js';
+import { requireRoom, usagesOf } from './room.js';
 
 /** Changes of the ranks that a pool uses. The pool's service decides and keeps the map; here is what the system knows. */
 export interface PoolRankHandlers {
@@ -72,7 +71,7 @@ function extendPool(context: ServerContext, locks: PoolLocks): UnaryHandler<Pool
       const member = db.state.memberByRank(rank);
       if (!member) throw new Error(`rank ${rank} not found in fault domain tree`);
       requireRunning(member);
-      checkRoom(rank, [BigInt(scm), BigInt(data)], await rankUsage(member, db.state.pools, context.harness, context.transport));
+      await requireRoom(context, await usagesOf(context, [member]), [BigInt(scm), BigInt(data)]);
     }
     await confirmReplacements(
       db,

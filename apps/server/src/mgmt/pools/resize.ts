@@ -4,11 +4,11 @@ import { PoolResizeReq, PoolResizeResp } from '@daos/proto/mgmt/pool';
 
 import type { ServerContext } from '../../context.js';
 import type { UnaryHandler } from '../../grpc/chain.js';
-import { rankUsage } from '../../system/capacity.js';
 import { isAvailable } from '../../system/member.js';
 import type { PoolLocks } from './locks.js';
 import { ranksInUse } from './ranks_in_use.js';
-import { checkRoom, resizedTierBytes } from './size.js';
+import { requireRoom, usagesOf } from './room.js';
+import { resizedTierBytes } from './size.js';
 
 const RESIZE_TIMEOUT_MS = 60_000;
 
@@ -24,7 +24,7 @@ export function resizePool(context: ServerContext, locks: PoolLocks): UnaryHandl
 }
 
 async function resize(context: ServerContext, request: PoolResizeReq): Promise<PoolResizeResp> {
-  const { ms, harness, transport, log } = context;
+  const { ms, harness, log } = context;
   const db = ms.requireLeader();
   const pool = db.findReadyPool(request.id);
   const [scm = 0n, nvme = 0n] = pool.tierBytes.map(BigInt);
@@ -35,10 +35,12 @@ async function resize(context: ServerContext, request: PoolResizeReq): Promise<P
   // A repetition must not count as shrinking because ranks have returned since.
   const isMet = requestedBytes > 0 && requestedBytes === pool.requestedBytes && request.totalBytes < (scm + nvme) * BigInt(counted.length);
   const tierBytes = isMet ? ([scm, nvme] as const) : resizedTierBytes(request, [scm, nvme], counted.length);
-  for (const member of members) {
-    const usage = await rankUsage(member, db.state.pools, harness, transport);
-    checkRoom(member.rank, [tierBytes[0] - scm, tierBytes[1] - nvme], usage, ' in addition to what the pool has');
-  }
+  await requireRoom(
+    context,
+    await usagesOf(context, members),
+    [tierBytes[0] - scm, tierBytes[1] - nvme],
+    ' in addition to what the pool has',
+  );
   const engine = await harness.waitReadyClient();
   await db.updatePool(pool.uuid, () => ({ tierBytes: tierBytes.map(Number), requestedBytes }));
   const ranks = members.map(({ rank }) => rank);

@@ -1,0 +1,37 @@
+import { userInfo } from 'node:os';
+import { join } from 'node:path';
+
+import { daosInit } from '@daos/client';
+import { AccessKeys, lookUpUser, type AccessKey, type Credentials, type Identity } from '@daos/s3/keys';
+
+import type { SystemFolder } from '../folder.js';
+import { POOL_LABEL } from '../local_system.js';
+import { readState, writeState } from '../state_file.js';
+
+/** The owner's access key: the `chosen` one, else that of an earlier start unless it was revoked, else a new one. */
+export async function ensureAccessKey(folder: SystemFolder, chosen: Credentials | undefined): Promise<AccessKey> {
+  await using daos = await daosInit({ agentDir: folder.runDir });
+  await using keys = await AccessKeys.open(await daos.poolConnect(POOL_LABEL), { create: true });
+  if (chosen) return await choose(keys, chosen, join(folder.dir, 's3_chosen_key'));
+  const [, earlierId = ''] = /^export AWS_ACCESS_KEY_ID=(\S+)/m.exec(readState(folder.s3Env)) ?? [];
+  return (await keys.find(earlierId)) ?? (await keys.create(await ownIdentity()));
+}
+
+/** Whoever changes the credentials expects the previous choice to stop working. `record` has its ID from before the key exists. */
+async function choose(keys: AccessKeys, chosen: Credentials, record: string): Promise<AccessKey> {
+  const [identity, earlierId, present] = [await ownIdentity(), readState(record), await keys.find(chosen.id)];
+  if (present && (present.identity.user !== identity.user || present.limits)) {
+    throw new Error(`access key ${chosen.id} has limits or belongs to another user: choose another ID, or use "daos s3 revoke-key"`);
+  }
+  if (earlierId !== chosen.id && (await keys.find(earlierId))) await keys.revoke(earlierId);
+  await writeState(record, chosen.id);
+  if (present?.secret === chosen.secret) return present;
+  if (present) await keys.revoke(chosen.id);
+  return keys.create(identity, {}, chosen);
+}
+
+async function ownIdentity(): Promise<Identity> {
+  const identity = await lookUpUser(userInfo().username);
+  if (!identity) throw new Error('the S3 gateway needs a user that has a name on this host');
+  return identity;
+}

@@ -1,0 +1,59 @@
+import { mkdirSync } from 'node:fs';
+import { userInfo } from 'node:os';
+import { join, resolve } from 'node:path';
+
+import { isDaosError } from '@daos/common';
+import { errorMessage } from '@daos/gurt';
+
+import { readInvitation } from '../access/invitation.js';
+import { reachAgent } from '../administrator.js';
+import { LocalAgent } from '../clients/agent.js';
+import { installedProgram } from '../clients/client_host.js';
+import { SystemFolder } from '../folder.js';
+import { FolderLock } from '../folder_lock.js';
+import { POOL_LABEL } from '../local_system.js';
+import { writeState } from '../state_file.js';
+import type { DirFlags } from './manage.js';
+import { checkMountFlags, type MountFlags } from './options.js';
+import { Service, printStep } from './service.js';
+import { writeEnvironment } from './shell.js';
+
+/** `daos_local connect`: an agent and a mount for a system on another host. */
+export async function runConnect(file: string, flags: DirFlags & MountFlags): Promise<void> {
+  checkMountFlags(flags);
+  const { hosts, port, files } = readInvitation(file);
+  const certificates = resolve(flags.dir, 'invitation');
+  const folder = new SystemFolder(flags.dir, { certificates });
+  if (folder.exists) throw new Error(`${folder.dir} holds a system of its own: choose another directory with --dir`);
+  const [service, socketDir, host] = [new Service(), folder.prepare(), { folder, program: installedProgram }];
+  const lock = await FolderLock.take(socketDir, folder.dir, service.onRequest);
+  const server = hosts.map((each) => (each.includes(':') ? each : `${each}:${port}`)).join(', ');
+
+  const start = async (): Promise<string> => {
+    mkdirSync(certificates, { recursive: true, mode: 0o700 });
+    for (const [name, pem] of Object.entries(files)) await writeState(join(certificates, name), pem, 0o400);
+    await folder.writeAgentConfig(hosts, port, socketDir);
+    printStep(`connecting to ${server}`);
+    const agent = new LocalAgent(host);
+    await agent.untilReady(service.signal);
+    service.add(agent);
+    await Promise.race([checkAccess(folder, server, service.signal), service.interrupted]);
+    service.signal.throwIfAborted();
+    await service.mount(host, flags);
+    return `DAOS client ready: pool ${POOL_LABEL} at ${server}\n${await writeEnvironment(folder, { hasS3: false })}\nCtrl-C stops it.\n`;
+  };
+  await service.run(start).finally(() => lock.release());
+}
+
+async function checkAccess(folder: SystemFolder, server: string, signal: AbortSignal): Promise<void> {
+  try {
+    await using daos = await reachAgent(folder.runDir, signal);
+    await daos.poolConnect(POOL_LABEL, { mode: 'ro', signal });
+  } catch (cause) {
+    const { username } = userInfo();
+    if (isDaosError(cause, 'NO_PERM'))
+      throw new Error(`user ${username} has no access: run "daos_local invite FILE --user ${username}" on the server`, { cause });
+    const remedy = 'check that it runs with --listen, that no firewall blocks its ports, and that the invitation is current';
+    throw new Error(`cannot reach the system at ${server}: ${remedy} (${errorMessage(cause)})`, { cause });
+  }
+}

@@ -1,0 +1,99 @@
+import { once } from 'node:events';
+
+import { steadyOutput } from '@daos/gurt';
+
+import type { ClientHost } from '../clients/client_host.js';
+import { Supervisor, type Restartable } from '../clients/supervisor.js';
+import type { LockHandler } from '../folder_lock.js';
+import { CONTAINER_LABEL, type LocalSystem } from '../local_system.js';
+import { LocalMount } from '../mount.js';
+import type { MountFlags } from './options.js';
+
+const EXIT_INTERRUPTED = 130;
+
+/** The reply to the requests `status` and `stop`. */
+export interface ServiceStatus {
+  readonly state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
+  readonly pid: number;
+  readonly addresses: Readonly<Partial<Record<'network' | 'mount' | 's3' | 'console', string>>>;
+  /** The pid is null for one that is down. */
+  readonly processes: readonly { readonly name: string; readonly pid: number | null }[];
+}
+
+export function printStep(step: string): void {
+  process.stdout.write(`  ${step}\n`);
+}
+
+/** A command that stays in the foreground and keeps its processes running, until a signal or `daos_local stop`. */
+export class Service {
+  readonly addresses: { -readonly [Name in keyof ServiceStatus['addresses']]: string } = {};
+  private readonly controller = new AbortController();
+  readonly interrupted = once(this.controller.signal, 'abort').then(() => undefined);
+  private readonly supervisor = new Supervisor(printStep);
+  private readonly parts: Restartable[] = [];
+  private state: ServiceStatus['state'] = 'starting';
+  private system: LocalSystem | undefined;
+  private running: Promise<void> | undefined;
+
+  /** Aborted when the service is told to stop. */
+  get signal(): AbortSignal {
+    return this.controller.signal;
+  }
+
+  readonly onRequest: LockHandler = async (request) => {
+    if (request === 'stop') {
+      this.controller.abort();
+      await this.running?.catch(() => undefined);
+    }
+    const all = [...(this.system?.processes() ?? []), ...this.parts.map((part) => part.process)];
+    const processes = all.map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null }));
+    return JSON.stringify({ state: this.state, pid: process.pid, addresses: this.addresses, processes } satisfies ServiceStatus);
+  };
+
+  /** Parts stop in the reverse order. */
+  add(part: Restartable): void {
+    this.parts.push(part);
+    this.supervisor.watch(part);
+  }
+
+  async mount(host: ClientHost, { mount: directory, async }: MountFlags): Promise<void> {
+    if (directory === undefined) return;
+    const mount = await LocalMount.start(host, directory, { async, onStep: printStep, signal: this.signal });
+    this.add(mount);
+    this.addresses.mount = mount.directory;
+    process.stdout.write(`Container ${CONTAINER_LABEL} is mounted at ${mount.directory}\n`);
+  }
+
+  /** `start` returns the message that says that the service is ready. `system` is stopped last. Sets the exit status. */
+  run(start: () => Promise<string>, system?: LocalSystem): Promise<void> {
+    steadyOutput();
+    for (const signal of ['SIGINT', 'SIGTERM'] as const) process.on(signal, () => this.controller.abort());
+    this.system = system;
+    return (this.running = this.serve(start).finally(() => this.stop()));
+  }
+
+  private async serve(start: () => Promise<string>): Promise<void> {
+    const ready = await start().catch((error: unknown) => {
+      if (!this.signal.aborted) throw error;
+      return '';
+    });
+    if (this.signal.aborted) return void (process.exitCode = EXIT_INTERRUPTED);
+    this.state = 'running';
+    process.stdout.write(ready);
+    const failure = await Promise.race([this.interrupted, this.system?.unexpectedExit() ?? this.interrupted]);
+    if (failure !== undefined) throw new Error(failure);
+  }
+
+  private async stop(): Promise<void> {
+    const isAnnounced = this.state === 'running' || this.signal.aborted;
+    this.state = 'stopping';
+    if (isAnnounced) process.stdout.write('\nStopping ... ');
+    await this.supervisor.close();
+    const results: boolean[] = [];
+    for (const part of [...this.parts].reverse()) if (part.process.isRunning) results.push(await part.process.stop());
+    const isClean = ![...results, await this.system?.stop()].includes(false);
+    this.state = isClean ? 'stopped' : 'failed';
+    if (!isClean) process.exitCode ??= 1;
+    if (isAnnounced) process.stdout.write(isClean ? 'stopped\n' : 'stopped, but not cleanly: see the logs\n');
+  }
+}

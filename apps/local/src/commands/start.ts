@@ -1,0 +1,62 @@
+import { errorMessage } from '@daos/gurt';
+import { shellWord } from '@daos/gurt/internal';
+
+import { startConsole, type LocalConsole } from '../clients/console.js';
+import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '../local_system.js';
+import { LocalGateway, type LocalGatewayOptions } from '../s3.js';
+import { checkStartFlags, takeCredentials, type StartFlags } from './options.js';
+import { Service, printStep } from './service.js';
+import { firstCommands, writeEnvironment } from './shell.js';
+
+/** `daos_local start`. */
+export async function runStart(flags: StartFlags): Promise<void> {
+  checkStartFlags(flags);
+  const credentials = takeCredentials(flags, process.env);
+  const [service, startedMs] = [new Service(), performance.now()];
+  const { size: capacity, insecure, ...options } = flags;
+  const system = new LocalSystem({
+    ...options,
+    capacity,
+    secure: !insecure,
+    growsWithDisk: true,
+    onStep: printStep,
+    onRequest: service.onRequest,
+  });
+  const { folder } = system;
+  service.signal.addEventListener('abort', () => system.cancelStart());
+  let webConsole: LocalConsole | undefined;
+
+  const start = async (): Promise<string> => {
+    if (insecure) printStep('WARNING: with --insecure, every account of this host can administer the system');
+    await system.start();
+    if (flags.listen !== undefined) service.addresses.network = folder.network.address;
+    // a script that waits for "ready" and then writes to the directory must not get below the mount
+    await service.mount(system, flags);
+    if (flags.s3 !== undefined) await serveS3(service, system, flags.s3, { ...flags, credentials });
+    // The system is usable without a console.
+    webConsole = await startConsole(folder, printStep).catch(
+      (error: unknown) => void printStep(`WARNING: no web console: ${errorMessage(error)}`),
+    );
+    if (webConsole) service.addresses.console = webConsole.loginUrl;
+    const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
+    return [
+      `DAOS system ready in ${seconds} s: pool ${POOL_LABEL}, container ${CONTAINER_LABEL}, data in ${folder.dir}`,
+      ...(webConsole ? [`Web console: ${webConsole.loginUrl}`] : []),
+      await writeEnvironment(folder, { hasS3: flags.s3 !== undefined }),
+      ...(flags.listen === undefined ? [] : [`Listening on ${folder.network.address}; to admit another host, run: daos_local invite FILE`]),
+      'Try in another shell, from this directory:',
+      ...firstCommands(folder).map((line) => `  ${line}`),
+      'Ctrl-C stops it; the data stays for the next start.\n',
+    ].join('\n');
+  };
+  await service.run(start, system).finally(() => webConsole?.close());
+}
+
+async function serveS3(service: Service, system: LocalSystem, endpoint: string, options: LocalGatewayOptions): Promise<void> {
+  const [host = '', port] = endpoint.split(/:(?=\d+$)/);
+  const gateway = await LocalGateway.start(system, Number(port), {}, { ...options, host, signal: service.signal });
+  service.add(gateway);
+  service.addresses.s3 = gateway.url;
+  const scope = new URL(gateway.url).hostname === host ? '' : ` (listening on ${host})`;
+  process.stdout.write(`S3 is served at ${gateway.url}${scope}; for its credentials run: . ${shellWord(gateway.envFile)}\n`);
+}
