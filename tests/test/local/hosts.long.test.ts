@@ -4,7 +4,6 @@ import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
 import { shellExports } from '@daos/gurt/internal';
-import { until } from '@daos/gurt/testing';
 
 import { MINIO_PAGE, composeService } from '../../src/compose.js';
 import { ARTIFACTS, Machines, machinesMissing, printedCommands } from '../../src/index.js';
@@ -23,7 +22,8 @@ const missing = machinesMissing();
     if (result.code !== 0) throw new Error(`${machine}: ${command}\n${result.stdout}${result.stderr}`);
     return result.stdout;
   };
-  const succeeds = (machine: string, command: string) => until(async () => (await machines.run(machine, command)).code === 0, 500);
+  const succeeds = (machine: string, command: string) =>
+    ok(machine, `timeout 120 sh -c 'until ${command}; do sleep 2; done' > /dev/null 2>&1 || { cat /home/*/log /run/*.log; false; }`);
 
   beforeAll(async () => {
     chmodSync((shared = mkdtempSync(join(tmpdir(), 'daos-hosts-'))), 0o777);

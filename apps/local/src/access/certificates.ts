@@ -9,8 +9,8 @@ import { errorMessage, syncFolder } from '@daos/gurt';
 const KEY_BITS = 2048;
 /** Of three years. It is also the least that an invitation lasts. */
 const REMAINING_MS_MIN = 2 * 365 * 24 * 3600 * 1000;
-/** The clients' key only opens connections, which every account of the host can do without TLS. */
-const KEY_MODES = { server: 0o400, agent: 0o400, admin: 0o400, client: 0o444 };
+/** The clients' key only opens connections. The owner's group has access to the pool, and needs it. */
+const KEY_MODES = { server: 0o400, agent: 0o400, admin: 0o400, client: 0o440 };
 
 /** Generates the certificates of a system unless it has them. They appear all at once, and are durable. */
 export async function ensureCertificates(dir: string): Promise<void> {
