@@ -36,6 +36,7 @@ export class Space {
     private readonly store: VeaStore,
     { blockBytes, totalBlocks }: VeaDescriptor,
     private readonly reusesFirst = false,
+    private readonly idleUnitsShare = 1,
   ) {
     this.totalBlocks = totalBlocks;
     this.largeBlocks = largeBlocksOf(blockBytes);
@@ -165,6 +166,8 @@ export class Space {
   }
 
   private newChunk(blocks: number, unitBlocks: number): Chunk | undefined {
+    // Single blocks are the most frequent size, and their chunks are small.
+    if (unitBlocks > 1 && this.chunks.readyBlocks + blocks > this.totalBlocks * this.idleUnitsShare) return undefined;
     if (blocks > this.ready.blocks * CHUNK_SHARE_MAX) return undefined;
     const found = this.findExtent(blocks, this.chunkHint.offset);
     if (found === undefined) return undefined;

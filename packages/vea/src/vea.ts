@@ -16,6 +16,8 @@ import { VeaTx, type TxOwner } from './tx.js';
 export interface VeaOptions extends FlusherOptions {
   /** For a sparse file: freed blocks are used before the free end of the space, and large extents are not split. */
   readonly reusesFirst?: boolean;
+  /** The free units of a chunk serve only their own size. No chunk is made that would take them beyond this share of the space. */
+  readonly idleUnitsShare?: number;
 }
 
 export interface VeaFlush {
@@ -57,7 +59,7 @@ export class Vea implements TxOwner {
     this.isDescribed = stored !== undefined;
     this.descriptor = stored ?? implicitDescriptor(totalBlocks);
     checkDescriptor(this.descriptor, totalBlocks);
-    this.space = new Space(store, this.descriptor, options.reusesFirst);
+    this.space = new Space(store, this.descriptor, options.reusesFirst, options.idleUnitsShare);
     this.flusher = new Flusher(this.space, options);
   }
 

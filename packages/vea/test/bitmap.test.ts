@@ -158,6 +158,17 @@ describe('bitmaps', () => {
     expect(again.reserve(1).offset).toBe(units[600]?.offset);
   });
 
+  it('leave the space to large values after a few small ones of every size, with a limit on idle units', () => {
+    const strandedShare = (idleUnitsShare: number) => {
+      const { vea } = makeVea({ capacityBytes: GIB }, { reusesFirst: true, idleUnitsShare });
+      for (let blocks = 1; blocks <= 64; blocks++) vea.publish(vea.reserve(blocks));
+      while (codeOf(() => vea.publish(vea.reserve(256))) === 'none');
+      return vea.freeBlocks / vea.totalBlocks;
+    };
+    expect(strandedShare(1)).toBeGreaterThan(0.5);
+    expect(strandedShare(0.02)).toBeLessThan(0.021);
+  });
+
   it('take at most a quarter of what is free, so that a small device has room for other sizes', () => {
     const { vea } = makeVea(1000);
     vea.reserve(1);

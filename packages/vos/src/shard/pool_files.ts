@@ -44,6 +44,9 @@ import { Extents } from '../value/extents.js';
 import { SingleValues } from '../value/single_values.js';
 import { IndexVeaStore } from '../value/vea_rows.js';
 
+/** Without a limit, values of mixed sizes strand up to 2 GiB of a data file in chunks that are nearly empty. */
+const IDLE_UNITS_SHARE = 0.02;
+
 /** How a shard is made that counts from its superblock on, which is written last: all of it is flushed once, before that. */
 const UNSYNCED: UmemOptions = {
   durability: 'none',
@@ -272,7 +275,7 @@ function loadAllocator(umem: LmdbUmem, file: BioFile, nvmeBytes: number): Vea {
   const blocks = Math.floor(nvmeBytes / VEA_BLOCK_BYTES);
   const stored = rows.loadDescriptor()?.totalBlocks ?? blocks;
   const isGrowing = stored < blocks && file.capacityBytes >= blocks * VEA_BLOCK_BYTES;
-  return new Vea(rows, isGrowing ? stored : blocks, { reusesFirst: true });
+  return new Vea(rows, isGrowing ? stored : blocks, { reusesFirst: true, idleUnitsShare: IDLE_UNITS_SHARE });
 }
 
 function openDataFile(path: string, device: BioDevice | undefined): Promise<BioFile> {
