@@ -27,6 +27,7 @@ function meanwhile(action: () => Promise<void>): { yield: () => Promise<undefine
   };
 }
 
+const lateVersions = () => rig.stored(150, EPOCH_MAX, rig.akey(bytes('d1')));
 const busy = (promise: Promise<unknown>): Promise<void> => expect(promise).rejects.toMatchObject({ der: 'BUSY' });
 
 describe('aggregation and discard', () => {
@@ -67,18 +68,18 @@ describe('aggregation and discard', () => {
   });
 
   it('wait for each other at one object, without an error', async () => {
-    const before = rig.stored(150);
+    const before = lateVersions();
     let discard: Promise<unknown> = Promise.resolve();
     const startDiscard = async () => {
       discard = rig.discard(150, EPOCH_MAX, unitOid(1));
       await Promise.race([discard, new Promise((resolve) => setTimeout(resolve, 100))]);
-      expect(rig.stored(150)).toEqual(before);
+      expect(lateVersions()).toEqual(before);
     };
     // a scan holds the object across its pauses
     await rig.container.aggregate({ lo: 0n, hi: 100n }, { flags: AggregateFlag.FORCE_SCAN, ...meanwhile(startDiscard) });
     await discard;
     expect(before).not.toEqual([]);
-    expect(rig.stored(150)).toEqual([]);
+    expect(lateVersions()).toEqual([]);
   });
 
   it('do not wait for each other while data move: the discard goes first, and the object is left for later', async () => {
@@ -89,7 +90,7 @@ describe('aggregation and discard', () => {
     });
     expect(await rig.container.aggregate({ lo: 1n, hi: 100n }, { ...options, valuesOnly: { since: 0n } })).toBe(false);
     await discard;
-    expect(rig.stored(150)).toEqual([]);
+    expect(lateVersions()).toEqual([]);
     expect(await rig.container.aggregate({ lo: 1n, hi: 100n }, { valuesOnly: { since: 0n } })).toBe(true);
   });
 
