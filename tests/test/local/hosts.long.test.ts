@@ -32,7 +32,7 @@ const missing = machinesMissing();
     const fuse = 'mknod -m 666 /run/fuse c 10 229; mount --bind /run/fuse /dev/fuse';
     await Promise.all(
       ['daos', 'laptop'].map((name) =>
-        ok(name, `dpkg --install *.deb; useradd -m ${name === 'daos' ? 'owner' : 'alice'}; useradd -m other; ${fuse}`),
+        ok(name, `dpkg --install *.deb; useradd -m ${name === 'daos' ? 'owner' : '-u 4711 alice'}; useradd -m other; ${fuse}`),
       ),
     );
   }, TIMEOUT_MS);
@@ -125,11 +125,12 @@ const missing = machinesMissing();
       await expect(ok('laptop', `cp laptop.json ~other; cd ~other; ${connect}`, 'other')).rejects.toThrow('--user other');
       await ok('laptop', `cp laptop.json ~alice; cd ~alice; setsid -f ${connect} > log 2>&1`, 'alice');
       await succeeds('laptop', 'cd ~alice; daos_local status');
-      expect(await ok('laptop', 'cd ~alice/files; cat first; echo second > second', 'alice')).toBe('first\n');
+      await ok('laptop', `cd ~alice; $(grep -o 'daos filesystem mkdir.*' log)`, 'alice');
+      expect(await ok('laptop', 'cd ~alice/files; cat first; echo second > alice/second', 'alice')).toBe('first\n');
       await ok('daos', 'systemctl restart daos_local');
       await ready();
-      await ok('laptop', 'cd ~alice; echo third >> files/second; daos_local stop', 'alice');
-      expect(await ok('daos', 'cat /srv/files/second', 'owner')).toBe('second\nthird\n');
+      await ok('laptop', 'cd ~alice; echo third >> files/alice/second; daos_local stop', 'alice');
+      expect(await ok('daos', 'cat /srv/files/alice/second', 'owner')).toBe('second\nthird\n');
 
       await ok('daos', 'systemctl stop daos_local; rm -r /srv/daos/certs; systemctl start daos_local');
       await ready();

@@ -1,4 +1,5 @@
 import { mkdirSync } from 'node:fs';
+import { access, constants } from 'node:fs/promises';
 import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 
@@ -11,7 +12,7 @@ import { LocalAgent } from '../clients/agent.js';
 import { installedProgram } from '../clients/client_host.js';
 import { SystemFolder } from '../folder.js';
 import { FolderLock } from '../folder_lock.js';
-import { POOL_LABEL } from '../local_system.js';
+import { CONTAINER_LABEL, POOL_LABEL } from '../local_system.js';
 import { writeState } from '../state_file.js';
 import type { DirFlags } from './manage.js';
 import { checkMountFlags, type MountFlags } from './options.js';
@@ -40,6 +41,7 @@ export async function runConnect(file: string, flags: DirFlags & MountFlags): Pr
     await Promise.race([checkAccess(folder, server, service.signal), service.interrupted]);
     service.signal.throwIfAborted();
     await service.mount(host, flags);
+    if (flags.mount !== undefined) await access(flags.mount, constants.W_OK).catch(adviseOwnDirectory);
     return `DAOS client ready: pool ${POOL_LABEL} at ${server}\n${await writeEnvironment(folder, { hasS3: false })}\nCtrl-C stops it.\n`;
   };
   await service.run(start).finally(() => lock.release());
@@ -56,4 +58,9 @@ async function checkAccess(folder: SystemFolder, server: string, signal: AbortSi
     const remedy = 'check that it runs with --listen, that no firewall blocks its ports, and that the invitation is current';
     throw new Error(`cannot reach the system at ${server}: ${remedy} (${errorMessage(cause)})`, { cause });
   }
+}
+
+function adviseOwnDirectory(): void {
+  const command = `daos filesystem mkdir daos://${POOL_LABEL}/${CONTAINER_LABEL}/${userInfo().username}`;
+  printStep(`its root belongs to another user ID; for a directory that you can write to, run: ${command}`);
 }
