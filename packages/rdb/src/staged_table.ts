@@ -6,6 +6,8 @@ export class StagedTable implements KvsTable {
   private readonly changes = new Map<string, Uint8Array | undefined>();
   /** The keys of `changes` in byte order. */
   private readonly keys: string[] = [];
+  /** By the start of a range: the changes hide all rows below up to this key. A queue would otherwise read its removed head each time. */
+  private readonly hiddenUpTo = new Map<string, string>();
 
   constructor(private readonly base: KvsTable) {}
 
@@ -19,20 +21,23 @@ export class StagedTable implements KvsTable {
     const changed = this.changedKeys(latin1(start), latin1(end), reverse);
     if (changed.length === 0) return this.base.range(start, end, limit, reverse);
     const found: { key: Uint8Array; value: Uint8Array }[] = [];
-    const below = this.baseRows(start, end, limit, reverse);
-    let row = below.next();
+    const from = latin1(start);
+    const hidden = reverse ? undefined : this.hiddenUpTo.get(from);
+    const below = this.baseRows(hidden !== undefined && hidden < latin1(end) ? Buffer.from(hidden, 'latin1') : start, end, limit, reverse);
+    let row = below.next().value;
     for (let i = 0; found.length < limit;) {
       const own = changed[i];
-      const other = row.done === true ? undefined : latin1(row.value.key);
+      const other = row?.text;
       if (own === undefined && other === undefined) break;
       if (own !== undefined && (other === undefined || own === other || own < other !== reverse)) {
         const value = this.changes.get(own);
         if (value) found.push({ key: Buffer.from(own, 'latin1'), value });
-        if (own === other) row = below.next();
+        if (own === other && found.length === 0 && !reverse) this.hiddenUpTo.set(from, own);
+        if (own === other) row = below.next().value;
         i++;
       } else {
-        if (row.done !== true) found.push(row.value);
-        row = below.next();
+        if (row) found.push({ key: row.key, value: row.value });
+        row = below.next().value;
       }
     }
     return found;
@@ -58,6 +63,7 @@ export class StagedTable implements KvsTable {
 
   discard(): void {
     this.changes.clear();
+    this.hiddenUpTo.clear();
     this.keys.length = 0;
   }
 
@@ -88,10 +94,10 @@ export class StagedTable implements KvsTable {
     end: Uint8Array,
     limit: number,
     reverse: boolean,
-  ): Generator<{ key: Uint8Array; value: Uint8Array }, undefined> {
+  ): Generator<{ key: Uint8Array; value: Uint8Array; text: string }, undefined> {
     for (let [from, to] = [start, end]; ;) {
       const rows = this.base.range(from, to, limit, reverse);
-      yield* rows;
+      for (const { key, value } of rows) yield { key, value, text: latin1(key) };
       const last = rows.at(-1)?.key;
       if (!last || rows.length < limit) return undefined;
       if (reverse) to = last;
