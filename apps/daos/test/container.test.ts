@@ -198,7 +198,7 @@ describe('container properties', () => {
     expect((await daos(system(), 'container', 'set-prop', '--force', 'dp', 'c1', 'label:c1x')).err).toContain('status:healthy only');
     expect((await daos(system(), 'container', 'set-prop', 'dp', 'c1')).err).toBe('ERROR: daos: property name and value are required\n');
     expect((await daos(system(), 'container', 'get-prop', 'dp', 'c1', 'bogus')).err).toMatch(
-      /^ERROR: daos: failed to fetch properties for container c1: properties: unknown property "bogus" \(valid: acl,alloc_oid,cksum,.*,srv_cksum,status\)\n$/,
+      /^ERROR: daos: failed to fetch properties for container c1: properties: unknown property "bogus" \(valid: acl,alloc_oid,cksum,.*,srv_cksum,status,total_quota\)\n$/,
     );
   });
 });
