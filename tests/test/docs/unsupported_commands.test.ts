@@ -118,6 +118,8 @@ describe("the README's list of unsupported commands", () => {
       [/^container update-acl$/, 'tank home --entry A::OWNER@:rwdtTaAo'],
       [/^container link$/, `tank home --path ${join(temp.work, 'link')}`],
       [/^s3 revoke-key$/, 'tank UNKNOWN'],
+      [/^s3 import-key$/, `tank app --secret-file ${acl}`],
+      [/^s3 list-expiring$/, 'tank home'],
       [/^s3 /, 'tank'],
       [/^object query$/, 'tank home 0.1'],
       [/^container |^filesystem (check|scan|fix-root|fix-sb)$/, 'tank home'],
