@@ -228,7 +228,8 @@ describe('aggregation of a pool on one target', () => {
     let nowMs = performance.now();
     const clock = jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += 0.1));
     ownTurns.yield = async () => {
-      nowMs += TURN_MS;
+      // Each slice takes a round, so the test holds for the fewest slices that their credits allow.
+      nowMs += TURN_MS + AGGREGATOR_TIMING.roundMs;
       if (small.query().objectCount === 0) await small.update({ ...AT, epoch: 1n, iods: IODS, values: [Buffer.from('s')] });
     };
     const haeOfLong: Epoch[] = [];
