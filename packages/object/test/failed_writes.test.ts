@@ -38,8 +38,8 @@ describe('a write that has failed without a reply', () => {
   it('gets no further try on the target after its cancellation or its deadline', async () => {
     const cancellations = new Cancellations();
     const headOf = (dtiClient: string, dtiHlc: bigint) => ({ dtiClient, dtiHlc }) as ObjHead;
-    const refusal = (head: ObjHead, leftMs: number) => cancellations.refusal({ input: { head }, timeLeftMs: () => leftMs });
-    cancellations.add(headOf('a', 5n));
+    const refusal = (head: ObjHead, leftMs: number) => cancellations.refusal({ input: { head }, hlc: 1n, timeLeftMs: () => leftMs });
+    cancellations.add({ input: { head: headOf('a', 5n) }, hlc: 1n, timeLeftMs: () => 1000 });
     await expect(refusal(headOf('a', 5n), 9000)).rejects.toMatchObject({ der: 'TIMEDOUT' });
     await expect(refusal(headOf('a', 6n), 1)).rejects.toMatchObject({ der: 'TIMEDOUT' });
     expect([refusal(headOf('b', 5n), 9000), refusal(headOf('a', 4n), 9000)]).toEqual([undefined, undefined]);

@@ -100,8 +100,8 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   target.serve(OBJ_EC_QUERY, serveStripeQuery, keys('key_query'));
   target.serve(OBJ_BOUND_QUERY, serveBoundQuery, keys('key_query'));
   target.serve(OBJ_OID_LIST, serveOids, keys('obj_enum'));
-  target.serve(OBJ_CANCEL, async (_, { input: { head } }) => {
-    await target.cancel(head);
+  target.serve(OBJ_CANCEL, async (_, request) => {
+    await target.cancel(request);
     return { output: {} };
   });
   target.serve(OBJ_OUTCOME, serveOutcome);

@@ -11,7 +11,7 @@ import { checkGroupOfRead } from './bound.js';
 import { keyFlavours } from '../key_flavours.js';
 import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead, type HeadIn } from '../rpc.js';
 import { OBJ_RELAY } from '../rpc/relay.js';
-import { Cancellations } from './faults/cancellations.js';
+import { Cancellations, type HeadRequest } from './faults/cancellations.js';
 import { WriteTrouble } from './faults/write_trouble.js';
 import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics, type OpMeter } from './metrics.js';
@@ -197,9 +197,9 @@ export class ObjTarget {
   }
 
   /** Serves OBJ_CANCEL. */
-  async cancel(head: ObjHead): Promise<void> {
-    await this.handleOf(head);
-    this.cancellations.add(head);
+  async cancel(request: HeadRequest): Promise<void> {
+    await this.handleOf(request.input.head);
+    this.cancellations.add(request);
   }
 
   /** Admits a transaction that modifies nothing anywhere. What `check` throws. */

@@ -1,28 +1,40 @@
 import type { RpcRequest } from '@daos/cart';
-import { DaosError } from '@daos/common';
+import { DaosError, type Epoch } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
-import type { ObjHead } from '../../rpc.js';
+import { ObjFlag, type ObjHead } from '../../rpc.js';
+
+export type HeadRequest = Pick<RpcRequest<{ readonly head: ObjHead }>, 'input' | 'hlc' | 'timeLeftMs'>;
 
 /** A cancellation is needed only until the deadline of its request. */
 const REMEMBERED_MAX = 65_536;
 
 /** Keeps a modification that its client has given up from getting an epoch, which would be later than that of the client's next one. */
 export class Cancellations {
-  private readonly ids = new LruMap<string, true>(REMEMBERED_MAX);
+  /** By modification, the HLC of its latest cancellation. */
+  private readonly cancelledAt = new LruMap<string, Epoch>(REMEMBERED_MAX);
   /** Newer modifications need no lookup. */
   private newest = 0n;
 
-  add(head: ObjHead): void {
-    this.ids.set(keyOf(head), true);
+  add({ input: { head }, hlc }: HeadRequest): void {
+    const key = keyOf(head);
+    if (hlc >= (this.cancelledAt.get(key) ?? 0n)) this.cancelledAt.set(key, hlc);
     if (head.dtiHlc > this.newest) this.newest = head.dtiHlc;
   }
 
   /** Undefined when a new try of the modification may begin. */
-  refusal(request: Pick<RpcRequest<{ readonly head: ObjHead }>, 'input' | 'timeLeftMs'>): Promise<never> | undefined {
-    const { head } = request.input;
-    const isGivenUp = request.timeLeftMs() <= 1 || (head.dtiHlc <= this.newest && this.ids.has(keyOf(head)));
+  refusal(request: HeadRequest): Promise<never> | undefined {
+    const isGivenUp = request.timeLeftMs() <= 1 || this.covers(request);
     return isGivenUp ? Promise.reject(new DaosError('TIMEDOUT', 'the client has given up the modification')) : undefined;
+  }
+
+  /**
+   * A commit that is called again keeps its ID, so a cancellation covers only what was sent before it. A first attempt always was:
+   * its HLC may be that of a relay.
+   */
+  private covers({ input: { head }, hlc }: HeadRequest): boolean {
+    const cancelledAt = head.dtiHlc <= this.newest ? this.cancelledAt.get(keyOf(head)) : undefined;
+    return cancelledAt !== undefined && (hlc <= cancelledAt || (head.flags & ObjFlag.RESEND) === 0);
   }
 }
 
