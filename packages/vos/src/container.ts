@@ -25,6 +25,7 @@ import type {
   VosDtxRead,
   VosMarkCorruption,
   VosContainer,
+  VosObjects,
   VosContainerInfo,
   VosFetch,
   VosFetchedIod,
@@ -335,7 +336,7 @@ export function transactionsOf(container: VosContainer): DtxTable {
 }
 
 /** What a container's handle works on. DER_INVAL when it is none of this store, DER_NO_HDL when it is closed. */
-export function stateOf(container: VosContainer): Container {
+export function stateOf(container: VosObjects): Container {
   if (!(container instanceof ContainerHandle)) throw new DaosError('INVAL', 'not a container of a local pool shard');
   return container.open();
 }

@@ -6,7 +6,7 @@ import { stateOf } from '../container.js';
 import { compareBytes, ownCopy } from '../layout/bytes.js';
 import { ChangeRow } from '../layout/spaces.js';
 import { unitOidDecode } from '../layout/unit_oid.js';
-import type { VosContainer, VosPage } from '../types.js';
+import type { VosContainer, VosObjects, VosPage } from '../types.js';
 import { Backfill } from './backfill.js';
 import { filedKeyOf, pendingChangesOf, type ChangeRows, type ChangedKey } from './change_rows.js';
 
@@ -34,15 +34,12 @@ export interface VosChangesParams {
  * once, and some without a difference. Undecided transactions count. Aggregation may run between pages.
  * DER_NOTSUPPORTED unless `vosTracksChanges`.
  */
-export function vosChanges(container: VosContainer, params: VosChangesParams): VosPage<VosChange> {
-  const { changes } = stateOf(container);
+export function vosChanges(container: VosObjects, params: VosChangesParams): VosPage<VosChange> {
+  const { changes, uuid } = stateOf(container);
   const { since, until, limit, anchor, includes } = params;
   if (since <= 0n || until <= since) throw new DaosError('INVAL', `cannot list the changes from epoch ${since} to ${until}`);
   if (!changes.isComplete) {
-    throw new DaosError(
-      'NOTSUPPORTED',
-      `container ${container.uuid} has no change log yet: run dmg pool upgrade, and wait for aggregation`,
-    );
+    throw new DaosError('NOTSUPPORTED', `container ${uuid} has no change log yet: run dmg pool upgrade, and wait for aggregation`);
   }
   changes.writeBack();
   const items: VosChange[] = [];

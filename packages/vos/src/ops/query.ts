@@ -1,5 +1,6 @@
 import { DaosError, EPOCH_MAX, IodType, QueryFlag, type Epoch, type Recx, type UnitOid } from '@daos/common';
 
+import { LastWrites } from '../changes/last_write.js';
 import type { Container } from '../container_state.js';
 import type { DtxHandle } from '../dtx/handle.js';
 import { ownCopy, viewOf } from '../layout/bytes.js';
@@ -34,6 +35,7 @@ const UNDECIDED: LogViewer = {
  */
 export class Query {
   private readonly scope: ReadScope;
+  private readonly lastWrites = new LastWrites();
   /** For the scans of dkeys and of akeys, which are nested. */
   private readonly dkeyBounds = { from: new IndexKey(), to: new IndexKey() };
   private readonly akeyBounds = { from: new IndexKey(), to: new IndexKey() };
@@ -47,7 +49,7 @@ export class Query {
     checkReadEpoch(epoch);
     const { heads } = this.container.store;
     const object = heads.findObject(this.container.no, request.oid);
-    const maxWrite = object?.maxWrite ?? 0n;
+    const maxWrite = object && handle?.isOfPast ? this.lastWrites.at(this.container.store, object, epoch) : (object?.maxWrite ?? 0n);
     if (flags === 0) return { maxWrite };
     checkFlags(request);
     const { scope } = this;
