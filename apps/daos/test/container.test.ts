@@ -190,7 +190,7 @@ describe('container properties', () => {
     expect((await daos(changing, 'container', 'set-prop', 'dp', 'c1', 'label:c1x')).out).toBe('Properties were successfully set\n');
     expect(changing.containers[0]?.label).toBe('c1x');
     expect((await daos(system(), 'container', 'set-prop', 'dp', 'c1', 'rd_fac:1')).err).toBe(
-      'ERROR: daos: "rd_fac" is not a settable property (valid: label,quota,status,total_quota)\n',
+      'ERROR: daos: "rd_fac" is not a settable property (valid: label,quota,snap_schedule,status,total_quota)\n',
     );
     expect((await daos(system(), 'container', 'set-prop', 'dp', 'c1', 'status:bogus')).err).toBe(
       'ERROR: daos: properties: invalid choice "bogus" for status (valid: healthy)\n',

@@ -92,6 +92,12 @@ interface ArrayWish {
   readonly chunkSize?: number;
 }
 
+/** An entry of the table, for an object that has been given another ID. */
+export function withNamedOid(entry: Uint8Array, replace: (oid: ObjectId) => ObjectId): Buffer {
+  const { oid, kind } = decodeEntry(entry);
+  return encodeEntry(replace(oid), kind);
+}
+
 function encodeEntry({ hi, lo }: ObjectId, kind: NamedObject['kind']): Buffer {
   const entry = Buffer.alloc(ENTRY_BYTES);
   entry.writeBigUInt64LE(lo, 0);

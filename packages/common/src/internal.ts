@@ -1,6 +1,7 @@
 export { errnoNameOf } from './disk_error.js';
 export { hedged, type HedgeRules } from './hedged.js';
-export { isQuotaProperty } from './property/container_property.js';
+export { isExtraProperty, isQuotaProperty } from './property/container_property.js';
 
 /** Stands for the host of a rank whose address is not known. It is never dialed, and for older clients the kernel refuses it. */
 export const UNKNOWN_HOST = '255.255.255.255';
+export { SNAPSHOT_PERIODS, scheduledCount, type SnapshotPeriod } from './property/snapshot_schedule.js';

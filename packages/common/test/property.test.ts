@@ -118,9 +118,9 @@ describe('pool properties', () => {
 describe('container properties', () => {
   it('offer the names that the tools offer', () => {
     expect(CONTAINER_PROPERTIES.settableNames('create').join(',')).toBe(
-      'cksum,cksum_size,compression,dedup,dedup_threshold,ec_cell_sz,ec_pda,encryption,label,perf_domain,quota,rd_fac,rd_lvl,rf,rf_lvl,rp_pda,srv_cksum,status,total_quota',
+      'cksum,cksum_size,compression,dedup,dedup_threshold,ec_cell_sz,ec_pda,encryption,label,perf_domain,quota,rd_fac,rd_lvl,rf,rf_lvl,rp_pda,snap_schedule,srv_cksum,status,total_quota',
     );
-    expect(CONTAINER_PROPERTIES.settableNames('set').join(',')).toBe('label,quota,status,total_quota');
+    expect(CONTAINER_PROPERTIES.settableNames('set').join(',')).toBe('label,quota,snap_schedule,status,total_quota');
   });
 
   it('refuse bad values in the tools words', () => {
@@ -130,7 +130,7 @@ describe('container properties', () => {
     expect(parse('ec_cell_sz', '17')).toThrow('invalid ec_cell_sz 17');
     expect(parse('status', 'unhealthy')).toThrow('invalid choice "unhealthy" for status (valid: healthy)');
     expect(parse('layout_type', 'POSIX')).toThrow('is not a settable property');
-    expect(() => CONTAINER_PROPERTIES.parse('rd_fac', '1', 'set')).toThrow('(valid: label,quota,status,total_quota)');
+    expect(() => CONTAINER_PROPERTIES.parse('rd_fac', '1', 'set')).toThrow('(valid: label,quota,snap_schedule,status,total_quota)');
     expect(parse('cksum', '__proto__')).toThrow('DER_INVAL');
   });
 

@@ -59,6 +59,7 @@ const CONTAINER_TESTS: SettingsAudit['tests'] = {
   status: 'packages/container: until its owner states it healthy',
   quota: 'tests: then only reads, overwrites and deletions',
   total_quota: 'tests: limits snapshots and old versions',
+  snap_schedule: 'packages/container: keeps the counts, and the snapshots of users',
   alloc_oid: 'packages/container: ALLOCED_OID starts the range',
   ec_cell_sz: [
     'packages/container: takes its cell size and redundancy factor from the pool',

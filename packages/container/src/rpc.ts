@@ -455,3 +455,39 @@ export const CONT_TGT_SPACE = defineRpc({
   },
   reply: { usages: f.array(f.struct({ ...takenFields, isCounted: f.bool, isExact: f.bool, isReclaiming: f.bool })) },
 });
+
+/** Not in DAOS: see `contBeginRewrite`. `writers`: an `OtherWriters`. */
+export const CONT_REWRITE_BEGIN = defineServiceRpc({
+  ...cont,
+  name: 'CONT_REWRITE_BEGIN',
+  index: 101,
+  callers: 'anyone',
+  request: { ...opened, name: f.str, writers: f.u32 },
+  reply: { stable: f.u64, isResumed: f.bool },
+});
+/** Not in DAOS: see `contEndRewrite`. */
+export const CONT_REWRITE_END = defineServiceRpc({
+  ...cont,
+  name: 'CONT_REWRITE_END',
+  index: 102,
+  callers: 'anyone',
+  request: { ...opened, name: f.nullable(f.str) },
+  reply: {},
+});
+export const CONT_REWRITE_FETCH = defineServiceRpc({
+  ...cont,
+  name: 'CONT_REWRITE_FETCH',
+  index: 103,
+  callers: 'servers',
+  request: { container: f.uuid },
+  reply: { rewrite: f.nullable(f.struct({ owner: f.uuid, stable: f.u64 })) },
+});
+/** Server to server: targets send CONT_REWRITE_FETCH before they admit another request for the container. */
+export const CONT_TGT_REWRITE = defineRpc({
+  ...cont,
+  name: 'CONT_TGT_REWRITE',
+  index: 104,
+  callers: 'servers',
+  request: { pool: f.uuid, container: f.uuid },
+  reply: {},
+});

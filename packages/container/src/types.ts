@@ -72,3 +72,9 @@ export const QuotaVerdict = { OPEN: 0, FULL: 1, UNDECIDED: 2 } as const;
 
 /** Among the capabilities that targets get with a handle: the container has a quota. Earlier releases ignore the bit. */
 export const GRANT_HAS_QUOTA = 1 << 30;
+
+/** Likewise: the container is being rewritten. */
+export const GRANT_IN_REWRITE = 1 << 29;
+
+/** What a rewrite does about other handles that may write. KEEP: they stay open, and their writes fail until it ends. */
+export const OtherWriters = { refuse: 0, evict: 1, keep: 2 } as const;

@@ -72,6 +72,10 @@ export class FakeTargets implements ContServiceHost {
     this.snapshotsTaken.push(epoch);
   }
 
+  async rewriteChanging(): Promise<void> {
+    this.fail();
+  }
+
   async statusChanged(_ranks: readonly number[], _pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void> {
     this.unclean.set(container, isUnclean);
   }
@@ -101,7 +105,8 @@ export class FakeTargets implements ContServiceHost {
 /** The services of one pool with one rank over a real database, without engines. */
 export class ContFixture {
   readonly pool: Uuid = uuidGenerate();
-  readonly hlc = new Hlc();
+  nowMs = Date.now;
+  readonly hlc = new Hlc(() => this.nowMs());
   readonly targets = new FakeTargets();
   private readonly dir = mkdtempSync(join(tmpdir(), 'cont-test-'));
   private readonly containers = new WeakMap<PoolService, ContService>();

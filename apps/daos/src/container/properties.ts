@@ -1,6 +1,6 @@
 import type { Container, PropValue } from '@daos/client';
 import { CONTAINER_PROPERTIES, DaosError, noEffectNotices, type Property } from '@daos/common';
-import { isQuotaProperty } from '@daos/common/internal';
+import { isExtraProperty } from '@daos/common/internal';
 import { ContextError, formatTable, parseKeys } from '@daos/control';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
@@ -21,8 +21,8 @@ export async function runGet(context: VerbContext): Promise<VerbResult> {
     const values = shown
       .sort((a, b) => SHOWN_PROPERTIES.indexOf(a) - SHOWN_PROPERTIES.indexOf(b))
       .flatMap((property) => {
-        // a quota is listed only when it is set, or asked for
-        const isUnset = isQuotaProperty(property.number) && typeof list === 'string';
+        // one that DAOS lacks is listed only when it is set, or asked for
+        const isUnset = isExtraProperty(property.number) && typeof list === 'string';
         const prop = byName.get(property.name) ?? (isUnset ? { value: 0n } : undefined);
         return prop ? [{ property, ...shownValue(property, prop.value) }] : [];
       });

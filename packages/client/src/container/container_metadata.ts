@@ -170,7 +170,7 @@ export abstract class ClientContainerMetadata implements ContainerMetadata {
 
   async rollback(epoch: Epoch): Promise<void> {
     this.check();
-    throw new DaosError('NOSYS', `container rollback is not supported (requested epoch ${epoch})`);
+    throw new DaosError('NOSYS', `the library cannot roll a container back; run: daos container rollback POOL CONTAINER --epc ${epoch}`);
   }
 
   async aggregate(epoch: Epoch = 0n, options?: OpOptions): Promise<void> {

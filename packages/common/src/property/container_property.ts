@@ -14,6 +14,7 @@ import {
   type PropertyValue,
 } from './property.js';
 import { PropertyTable } from './property_table.js';
+import { snapshotScheduleProperty } from './snapshot_schedule.js';
 
 /** Numbers of container properties. */
 export const ContProp = {
@@ -47,7 +48,14 @@ export const ContProp = {
   QUOTA: 0x1400,
   /** Likewise. */
   TOTAL_QUOTA: 0x1401,
+  /** Likewise. */
+  SNAP_SCHEDULE: 0x1402,
 } as const;
+
+/** Not in DAOS, and unknown to some earlier releases. Its value is 0 unless it is set. */
+export function isExtraProperty(number: number): boolean {
+  return number >= ContProp.QUOTA;
+}
 
 export function isQuotaProperty(number: number): boolean {
   return number === ContProp.QUOTA || number === ContProp.TOTAL_QUOTA;
@@ -343,4 +351,5 @@ export const CONTAINER_PROPERTIES = new PropertyTable([
     max: BigInt(Number.MAX_SAFE_INTEGER),
     zeroAllowed: true,
   }),
+  snapshotScheduleProperty(C.SNAP_SCHEDULE),
 ]);

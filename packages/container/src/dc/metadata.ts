@@ -10,6 +10,8 @@ import {
   CONT_OID_ALLOC,
   CONT_PROP_SET,
   CONT_QUERY,
+  CONT_REWRITE_BEGIN,
+  CONT_REWRITE_END,
   CONT_SNAP_CREATE,
   CONT_SNAP_CREATE_NAMED,
   CONT_SNAP_DESTROY,
@@ -18,7 +20,7 @@ import {
   CONT_SPACE_QUERY,
   CONT_USAGE_QUERY,
 } from '../rpc.js';
-import type { ContInfo, ContSnapshot, ContUsage } from '../types.js';
+import { OtherWriters, type ContInfo, type ContSnapshot, type ContUsage } from '../types.js';
 import type { DcCont } from './container.js';
 import { contCall } from './reconnect.js';
 import { NO_TOTALS, orEarlier } from '../fallback.js';
@@ -110,4 +112,19 @@ export async function dcContDestroySnapshot(cont: DcCont, epoch: Epoch, options:
 /** Asks for aggregation up to an epoch (0: now), which goes on of its own accord in any case. DER_INVAL, DER_NO_PERM. */
 export async function dcContAggregate(cont: DcCont, epoch: Epoch, options: DcOptions = {}): Promise<void> {
   await contCall(cont, CONT_EPOCH_AGGREGATE, { epoch }, options);
+}
+
+/** See CONT_REWRITE_BEGIN. */
+export function dcContBeginRewrite(
+  cont: DcCont,
+  name: string,
+  writers: keyof typeof OtherWriters,
+): Promise<{ stable: Epoch; isResumed: boolean }> {
+  const beginning = contCall(cont, CONT_REWRITE_BEGIN, { name, writers: OtherWriters[writers] }, {});
+  return beginning.catch(needsUpgrade('rollbacks and incremental restores'));
+}
+
+/** See CONT_REWRITE_END. */
+export async function dcContEndRewrite(cont: DcCont, name: string | undefined): Promise<void> {
+  await contCall(cont, CONT_REWRITE_END, { name }, {});
 }

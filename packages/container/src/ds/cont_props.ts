@@ -15,7 +15,7 @@ import {
   type PropertyValue,
   type Uuid,
 } from '@daos/common';
-import { isQuotaProperty } from '@daos/common/internal';
+import { isExtraProperty } from '@daos/common/internal';
 import { decodeText, decodeU32, decodeU64, encodeText, encodeU32, encodeU64, poolPropsGet } from '@daos/pool/ds';
 import { rdbStringKey, type RdbPath, type RdbQueries, type RdbTx } from '@daos/rdb';
 
@@ -54,6 +54,7 @@ const STORED: readonly (readonly [number: number, key: Uint8Array, kind: Kind])[
   [ContProp.PERF_DOMAIN, rdbStringKey('perf_domain'), 'u32'],
   [ContProp.QUOTA, rdbStringKey('quota'), 'u64'],
   [ContProp.TOTAL_QUOTA, rdbStringKey('total_quota'), 'u64'],
+  [ContProp.SNAP_SCHEDULE, rdbStringKey('snap_schedule'), 'u64'],
 ];
 
 /** Never given by a user: fixed, or chosen by the service. */
@@ -100,8 +101,7 @@ export function contPropsCreate(tx: RdbTx, given: readonly PropertyEntry[], crea
   }
   const props = new Map<number, PropertyValue>(CONTAINER_PROPERTIES.defaults().map(({ number, value }) => [number, value]));
   props.delete(ContProp.LABEL);
-  props.delete(ContProp.QUOTA);
-  props.delete(ContProp.TOTAL_QUOTA);
+  for (const number of props.keys()) if (isExtraProperty(number)) props.delete(number);
   const pool = new Map(
     poolPropsGet(tx, [], [...INHERITED.map(([, number]) => number), PoolProp.GLOBAL_VERSION]).map(({ number, value }) => [number, value]),
   );
@@ -162,7 +162,7 @@ export function contPropsGet(tx: RdbTx, container: Uuid, numbers: readonly numbe
   const wanted = numbers.length > 0 ? numbers : CONTAINER_PROPERTIES.properties.map(({ number }) => number);
   const path = contPath(container);
   const props = wanted.map((number) => ({ number, value: get(tx, path, number) }));
-  return numbers.length > 0 ? props : props.filter(({ number, value }) => !isQuotaProperty(number) || value !== 0n);
+  return numbers.length > 0 ? props : props.filter(({ number, value }) => !isExtraProperty(number) || value !== 0n);
 }
 
 /** A property that is a number. */

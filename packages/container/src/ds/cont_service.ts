@@ -48,6 +48,10 @@ import { ContQuotas } from './quota/cont_quotas.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
 import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
 import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
+import { interruptedRewrite, rewriteOf } from './snapshot/rewrite.js';
+import { RewriteGate } from './snapshot/rewrite_gate.js';
+import { missedSnapshot } from './snapshot/schedule_plan.js';
+import { SnapshotScheduler } from './snapshot/scheduler.js';
 import { ToleranceReports, contExceedsTolerance, contTolerance, type ReportedTolerance } from './tolerance.js';
 
 const log = getLogger('cont');
@@ -82,6 +86,8 @@ export interface ContServiceHost {
    * failure, naming its rank.
    */
   snapshotTaken(ranks: readonly number[], pool: Uuid, container: Uuid, epoch: Epoch): Promise<void>;
+  /** Makes the targets of the ranks query the container's `Rewrite` before their next request. Throws the first failure. */
+  rewriteChanging(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void>;
   /** Tells whether the container may have lost data; ranks that cannot be reached learn it with the next open. */
   statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void>;
   /** Tells the targets of the ranks; those that cannot be reached find out when the container is written to again. */
@@ -101,6 +107,8 @@ export class ContService implements PoolServiceExtension {
   /** Held for writing from the choice of a snapshot's epoch until it is recorded. Taken before the pool service's lock. */
   readonly snapshotLock = new RwLock();
   readonly quotas = new ContQuotas(this);
+  readonly scheduler = new SnapshotScheduler(this);
+  readonly rewriteGate = new RewriteGate(this);
   private readonly recovery = new ContRecovery(this);
   private readonly tolerances = new ToleranceReports();
 
@@ -123,6 +131,7 @@ export class ContService implements PoolServiceExtension {
     this.leftovers.start();
     this.recovery.start();
     this.quotas.start();
+    this.scheduler.start();
   }
 
   ranksReturned(): void {
@@ -138,6 +147,9 @@ export class ContService implements PoolServiceExtension {
   async targetsReturning(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void> {
     await this.checkRedundancy();
     await this.recovery.audit(targets, audit);
+    const ranks = [...new Set(targets.map(({ rank }) => rank))];
+    const rewritten = await this.pool.read((tx) => this.living(tx).filter((uuid) => rewriteOf(tx, uuid)));
+    for (const uuid of rewritten) await this.host.rewriteChanging(ranks, this.pool.uuid, uuid);
   }
 
   private startRedundancyCheck(): void {
@@ -224,6 +236,8 @@ export class ContService implements PoolServiceExtension {
       tolerance: contTolerance(tx, map, uuid),
       healthyVersion: contHealthyVersion(tx, uuid),
       unclean: contIsUnclean(tx, map, uuid) ? uncleanAs(uuid) : undefined,
+      missedSnapshot: missedSnapshot(this.scheduler.stateOf(tx, uuid)),
+      interruptedAt: interruptedRewrite(tx, uuid),
     }));
   }
 
@@ -255,6 +269,7 @@ export class ContService implements PoolServiceExtension {
     this.leftovers.stop();
     this.recovery.stop();
     this.quotas.stop();
+    this.scheduler.stop();
   }
 
   async closePoolHandles(tx: RdbTx, handles: ReadonlySet<Uuid>): Promise<void> {

@@ -17,11 +17,13 @@ import {
   CONT_FILE_OID_ALLOC,
   CONT_OID_ALLOC,
   CONT_OPEN,
-  CONT_OPEN_CELLS,
   CONT_OPEN_BYLABEL,
+  CONT_OPEN_CELLS,
   CONT_PROP_SET,
   CONT_PROP_SET_BYLABEL,
   CONT_QUERY,
+  CONT_REWRITE_BEGIN,
+  CONT_REWRITE_END,
   CONT_SNAP_CREATE,
   CONT_SNAP_CREATE_NAMED,
   CONT_SNAP_DESTROY,
@@ -52,6 +54,7 @@ import {
 import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListNamedSnapshots, contListSnapshots } from './ops/snapshots.js';
 import type { HandleRef } from './ops/open_handle.js';
 import { contClose, contOpen, type OpenParams } from './ops/open.js';
+import { contBeginRewrite, contEndRewrite } from './snapshot/rewrite.js';
 import { serveContainerTargets } from './target_handlers.js';
 
 /** Container services by the pool services that carry them. */
@@ -204,6 +207,11 @@ function serveSnapshots(system: PoolSystem, of: FindContService): void {
   });
   servePoolRpc(system, CONT_SNAP_DESTROY, async (context) => {
     await contDestroySnapshot(of(context), context.request, ref(context), context.body.epoch);
+    return { body: {} };
+  });
+  servePoolRpc(system, CONT_REWRITE_BEGIN, async (context) => ({ body: await contBeginRewrite(of(context), ref(context), context.body) }));
+  servePoolRpc(system, CONT_REWRITE_END, async (context) => {
+    await contEndRewrite(of(context), context.request, ref(context), context.body.name);
     return { body: {} };
   });
   servePoolRpc(system, CONT_EPOCH_AGGREGATE, async (context) => {

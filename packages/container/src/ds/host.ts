@@ -7,10 +7,11 @@ import {
   CONT_TGT_CLOSE,
   CONT_TGT_DESTROY,
   CONT_TGT_OPEN,
+  CONT_TGT_REWRITE,
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
-  CONT_TGT_STATUS,
   CONT_TGT_SPACE,
+  CONT_TGT_STATUS,
   CONT_TGT_USAGE,
 } from '../rpc.js';
 import type { ContGrant, ContServiceHost, RevokeOptions } from './cont_service.js';
@@ -55,6 +56,10 @@ export class ContRanks implements ContServiceHost {
   async snapshotTaken(ranks: readonly number[], pool: Uuid, container: Uuid, epoch: Epoch): Promise<void> {
     // one that comes back writes at later epochs only
     await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_SNAPSHOT_NOTIFY, { pool, container, epoch }));
+  }
+
+  async rewriteChanging(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void> {
+    await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_REWRITE, { pool, container }));
   }
 
   async statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void> {

@@ -2,3 +2,4 @@
 export { openOrCreate } from './open_or_create.js';
 export { waitAtMost } from './quota/wait_at_most.js';
 export { dsContAggregationGap, dsContSnapshots } from './target.js';
+export { rewriteRefusal } from './snapshot/rewrite.js';

@@ -35,6 +35,10 @@ export const ContKey = {
   RECOVERY: rdbStringKey('recovery_v1'),
   /** See `ReportedTolerance`. */
   TOLERANCE: rdbStringKey('tolerance_v1'),
+  /** While the container is being rolled back or restored into: see `Rewrite`. */
+  REWRITE: rdbStringKey('rewrite_v1'),
+  /** HLC value of the last change of `snap_schedule`. */
+  SCHEDULE_SET: rdbStringKey('snap_schedule_set'),
 } as const;
 
 /** Bits of `ghce`. */

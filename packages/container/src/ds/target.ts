@@ -4,7 +4,7 @@ import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from '@daos/pool/ds';
 import type { ScrubPlace, VosContainer, VosTier } from '@daos/vos';
 
-import { GRANT_HAS_QUOTA } from '../types.js';
+import { GRANT_HAS_QUOTA, GRANT_IN_REWRITE } from '../types.js';
 import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
 import type { AggregationHold } from './aggregate/holds.js';
@@ -54,6 +54,8 @@ export class ContTarget {
   private readonly fetching = new Map<Uuid, Promise<DsContHandle>>();
   private readonly revoked = new LruMap<Uuid, true>(REVOKED_MAX);
   private readonly unknown = new LruMap<Uuid, number>(UNKNOWN_MAX);
+  /** Containers whose grants may predate a rewrite: a notification can overtake the grant that opens one here. */
+  private readonly rewritten = new LruMap<Uuid, true>(REVOKED_MAX);
   private settleWrites: SettleWrites = () => Promise.resolve();
   private readonly openHooks: ((pool: Uuid, container: Uuid) => void)[] = [];
   private readonly closeHooks: (() => void)[] = [];
@@ -108,6 +110,7 @@ export class ContTarget {
     }
     open.handles++;
     if (grant.isUnclean !== open.health.isUnclean) open.health.notified(grant.isUnclean);
+    if (grant.capas & GRANT_IN_REWRITE || (open.handles === 1 && this.rewritten.has(grant.container))) open.rewrite.notified();
     this.unknown.delete(grant.handle);
     const allowance = this.quotas.allowanceOf(grant.pool, child.vos, open.vos);
     if (grant.capas & GRANT_HAS_QUOTA) allowance.notified();
@@ -202,6 +205,11 @@ export class ContTarget {
   /** The failed targets of an unclean container may return with transactions in doubt. */
   mayBeUnclean(pool: Uuid, container: Uuid, mapVersion: number): boolean {
     return !this.containers.get(`${pool}/${container}`)?.health.isKnownHealthy(mapVersion);
+  }
+
+  rewriteChanging({ pool, container }: ContUuids): void {
+    this.rewritten.set(container, true);
+    this.containers.get(`${pool}/${container}`)?.rewrite.notified();
   }
 
   statusChanged({ pool, container, isUnclean }: ContStatusChange): void {
@@ -426,6 +434,7 @@ export function startContTarget(xs: TargetXstream, options: ContModuleOptions): 
   xs.operation(ContTargetOp.DESTROY, (args: ContUuids) => target.destroy(args));
   xs.operation(ContTargetOp.SNAPSHOT_TAKEN, (args: ContSnapshotTaken) => target.snapshotTaken(args));
   xs.operation(ContTargetOp.STATUS, (args: ContStatusChange) => target.statusChanged(args));
+  xs.operation(ContTargetOp.REWRITE_CHANGING, (args: ContUuids) => target.rewriteChanging(args));
   xs.operation(ContTargetOp.USAGE, (request: UsageRequest) => target.quotas.report(request));
   xs.operation(ContTargetOp.SNAPSHOT_DELETED, ({ pool, container }: ContUuids) => aggregation.snapshotDeleted(pool, container));
   xs.tls(POOL_CHILDREN).onMapChange((pool) => target.mapChanged(pool));

@@ -11,17 +11,19 @@ import {
   CONT_HISTORY_FETCH,
   CONT_PLACEMENT_FETCH,
   CONT_QUOTA_FETCH,
-  CONT_SPACE_FETCH,
-  CONT_SPACE_LIST,
   CONT_REPORT_LOSS,
   CONT_REPORT_TOLERANCE,
+  CONT_REWRITE_FETCH,
+  CONT_SPACE_FETCH,
+  CONT_SPACE_LIST,
   CONT_TGT_CLOSE,
   CONT_TGT_DESTROY,
   CONT_TGT_OPEN,
+  CONT_TGT_REWRITE,
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
-  CONT_TGT_STATUS,
   CONT_TGT_SPACE,
+  CONT_TGT_STATUS,
   CONT_TGT_USAGE,
   CONT_USAGE_LIST,
 } from '../rpc.js';
@@ -34,6 +36,7 @@ import { contPlacement, type ContPlacement } from './ops/placement.js';
 import { sumReports, type QuotaState, type UsageReport, type UsageRequest } from './quota/reports.js';
 import { findHandle } from './records.js';
 import type { ContHealth } from './redundancy.js';
+import { rewriteOf, type Rewrite } from './snapshot/rewrite.js';
 import type { HandleUuid } from './target.js';
 import { ContTargetOp, type ContUuids } from './target_op.js';
 import type { ReportedTolerance } from './tolerance.js';
@@ -56,6 +59,7 @@ export function serveContainerTargets(system: PoolSystem, of: FindContService): 
   servePlacement(system, of);
   serveHealth(system, of);
   serveQuotas(system, of);
+  serveRewrite(system, of);
 }
 
 /** What the leader tells every engine goes on to all of its targets. */
@@ -71,6 +75,7 @@ function serveNotices({ xs, caller }: PoolSystem): void {
   relay(CONT_TGT_OPEN, ContTargetOp.GRANT, ({ container }) => failPoint(FailId.CONT_OPEN_FAIL, 'IO', `opening container ${container}`));
   relay(CONT_TGT_CLOSE, ContTargetOp.REVOKE);
   relay(CONT_TGT_STATUS, ContTargetOp.STATUS);
+  relay(CONT_TGT_REWRITE, ContTargetOp.REWRITE_CHANGING);
   relay(CONT_TGT_DESTROY, ContTargetOp.DESTROY);
   relay(CONT_TGT_SNAPSHOT_NOTIFY, ContTargetOp.SNAPSHOT_TAKEN);
   relay(CONT_TGT_SNAPSHOT_DELETED, ContTargetOp.SNAPSHOT_DELETED);
@@ -204,6 +209,26 @@ function serveQuotas(system: PoolSystem, of: FindContService): void {
     return orEarlier(
       dcRsvcCall(peer, CONT_SPACE_FETCH, UUID_NIL, { container }, options).then(({ body }) => body),
       async () => stateOf((await dcRsvcCall(peer, CONT_QUOTA_FETCH, UUID_NIL, { container }, options)).body),
+    );
+  });
+}
+
+function serveRewrite(system: PoolSystem, of: FindContService): void {
+  servePoolRpc(
+    system,
+    CONT_REWRITE_FETCH,
+    (context) =>
+      of(context).rewriteGate.query((tx) => {
+        of(context).checkExists(tx, context.body.container);
+        return { body: { rewrite: rewriteOf(tx, context.body.container) } };
+      }),
+    { serverOnly: true },
+  );
+  system.xs.operation(ContTargetOp.REWRITE, ({ pool, container }: ContUuids): Promise<Rewrite | undefined> => {
+    const fetching = dcRsvcCall(system.peer(pool), CONT_REWRITE_FETCH, UUID_NIL, { container }, fetchOptions(system));
+    return orEarlier(
+      fetching.then(({ body }) => body.rewrite),
+      () => Promise.resolve(undefined),
     );
   });
 }

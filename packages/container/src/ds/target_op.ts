@@ -20,6 +20,9 @@ export const ContTargetOp = {
   REPORT_LOSS: 'cont.reportLoss',
   /** On the system xstream: reports to the leader that shards of an object share a fault domain. */
   REPORT_TOLERANCE: 'cont.reportTolerance',
+  REWRITE_CHANGING: 'cont.rewriteChanging',
+  /** On the system xstream: queries the leader for a container's rewrite. */
+  REWRITE: 'cont.fetchRewrite',
   USAGE: 'cont.usage',
   /** On the system xstream: asks the leader whether a container is below its quota. */
   QUOTA: 'cont.fetchQuota',

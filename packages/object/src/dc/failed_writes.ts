@@ -54,6 +54,11 @@ export function failedWritesOver(cont: DcCont, head: ObjHead, leftMs: number, si
   return rivals.length > 0 ? waitFor(rivals, leftMs, signal) : undefined;
 }
 
+/** Resolves when no failed modification of the container can get an epoch any more. */
+export async function dcObjSettleFailed(cont: DcCont): Promise<void> {
+  for (const { container, harmless } of pendingOf.get(cont.pool.system) ?? []) if (container === cont.uuid) await harmless;
+}
+
 async function waitFor(rivals: readonly Pending[], leftMs: number, signal: AbortSignal | undefined): Promise<void> {
   const over = new AbortController();
   const harmless = Promise.all(rivals.map((one) => one.harmless)).then(() => true);

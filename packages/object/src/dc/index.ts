@@ -12,6 +12,7 @@ export {
   type ObjPage,
 } from './list/enumerate.js';
 export { dcObjDkeysFrom } from './list/ascending.js';
+export { dcObjSettleFailed } from './failed_writes.js';
 export { dcObjFetch } from './fetch.js';
 export { dcObjFetchMany, dcObjFindMany } from './fetch_many.js';
 export { dcObjUpdate, type ObjIoOptions } from './io.js';
@@ -23,7 +24,7 @@ export { dcObjLife, type ObjLife } from './life.js';
 export { dcObjPunchMany, dcObjUpdateMany, type DkeyUpdate } from './modify_many.js';
 export { NearIds } from './near_ids.js';
 export { DcObject, dcObjOpen } from './object.js';
-export { dcObjListAll } from './list/oids.js';
+export { dcObjListAll, dcObjListChanges, type ChangedObject } from './list/oids.js';
 export { dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey, dcObjPunchSmall, dcTxPunchGroup } from './punch.js';
 export { dcObjQueryKey } from './query.js';
 export type { ObjQueryKeys, ObjQueryResult } from './query_group.js';

@@ -16,7 +16,11 @@ export interface ObjLife {
 }
 
 /** As the group of a dkey knows it now. DER_UNREG from servers that cannot tell. */
-export async function dcObjLife(obj: DcObject, dkey: Uint8Array, options: Pick<ObjOptions, 'signal' | 'timeoutMs'> = {}): Promise<ObjLife> {
+export async function dcObjLife(
+  obj: DcObject,
+  dkey: Uint8Array,
+  options: Pick<ObjOptions, 'signal' | 'timeoutMs' | 'epoch'> = {},
+): Promise<ObjLife> {
   obj.check(false);
   checkDkey(obj, dkey);
   const group = obj.groupOf(dkey);

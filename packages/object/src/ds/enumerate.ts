@@ -1,6 +1,7 @@
 import type { RpcReply } from '@daos/cart';
-import { DaosError, type EpochRange } from '@daos/common';
+import { DaosError, type EpochRange, type ObjectId, type Uuid } from '@daos/common';
 import type { VosListParams, VosPage } from '@daos/vos';
+import { vosChanges } from '@daos/vos/internal';
 
 import { BOUND_DKEY, isBounded } from '../bound.js';
 import { ObjFlag, PAGE_BYTES_MAX, PAGE_ITEMS_MAX, PRIVATE_DKEY, type ObjEnumerateIn, type ObjKeyPage, type ObjAnswer } from '../rpc.js';
@@ -60,6 +61,10 @@ function keyPage(
   return { output: { lengths, next, ...answerOf(admitted, admitted.epoch) }, data };
 }
 
+function hiddenDkeyOf(container: Uuid, oid: ObjectId): Buffer {
+  return isBounded(container, oid) ? BOUND_DKEY : PRIVATE_DKEY;
+}
+
 function withoutPrivate(page: VosPage<Uint8Array>, hidden: Buffer): VosPage<Uint8Array> {
   const isPrivate = (dkey: Uint8Array): boolean => dkey.length === hidden.length && hidden.equals(dkey);
   return page.items.some(isPrivate) ? { ...page, items: page.items.filter((dkey) => !isPrivate(dkey)) } : page;
@@ -67,7 +72,7 @@ function withoutPrivate(page: VosPage<Uint8Array>, hidden: Buffer): VosPage<Uint
 
 export function serveDkeys(target: ObjTarget, request: Incoming): RpcReply<ObjKeyPage> | Promise<RpcReply<ObjKeyPage>> {
   const { input } = request;
-  const hidden = isBounded(input.head.container, input.head.oid) ? BOUND_DKEY : PRIVATE_DKEY;
+  const hidden = hiddenDkeyOf(input.head.container, input.head.oid);
   return target.read(request, (admitted) => {
     const { container } = admitted.handle;
     return keyPage(
@@ -139,5 +144,26 @@ export function serveOids(target: ObjTarget, request: Incoming): RpcReply<OidPag
     const reply = { output: { oids: page.items.map((unit) => unit.oid), next: page.next, ...answerOf(admitted, admitted.epoch) } };
     const durable = admitted.handle.container.readIsDurable();
     return durable ? durable.then(() => reply) : reply;
+  });
+}
+
+interface ChangePage extends ObjAnswer {
+  readonly changes: readonly { readonly oid: ObjectId; readonly dkeyBytes: number }[];
+  readonly next?: Uint8Array | undefined;
+}
+
+export function serveChanges(target: ObjTarget, request: Incoming): RpcReply<ChangePage> | Promise<RpcReply<ChangePage>> {
+  const { head, epochLo: since, anchor } = request.input;
+  return target.read(request, (admitted) => {
+    const limit = Math.min(BATCH, limitOf(request.input));
+    const { items, next } = vosChanges(admitted.handle.container, {
+      since,
+      until: admitted.epoch > since ? admitted.epoch : since + 1n,
+      limit,
+      anchor,
+    });
+    const shown = items.filter(({ oid: { oid }, dkey }) => !dkey || !hiddenDkeyOf(head.container, oid).equals(dkey));
+    const changes = shown.map(({ oid: { oid }, dkey }) => ({ oid, dkeyBytes: dkey?.length ?? 0 }));
+    return { output: { changes, next, ...answerOf(admitted, admitted.epoch) }, data: shown.flatMap(({ dkey }) => (dkey ? [dkey] : [])) };
   });
 }

@@ -12,6 +12,7 @@ import {
   OBJ_REPLICATED_PUNCH_DKEYS,
   OBJ_REPLICATED_UPDATE,
   OBJ_CANCEL,
+  OBJ_CHANGE_LIST,
   OBJ_CLIENT_ENDED,
   OBJ_CPD,
   OBJ_DEPOSIT,
@@ -40,7 +41,7 @@ import { OBJ_DUMP, OBJ_FETCH_LINKED, OBJ_MAX_EPOCHS } from '../rpc/small.js';
 import { startEncoding } from './ec/encode/start_encoding.js';
 import { servePicture } from './ec/picture.js';
 import { provideMaps } from './ec/pool_rules.js';
-import { serveAkeys, serveDkeys, serveOids, serveRecxs } from './enumerate.js';
+import { serveAkeys, serveChanges, serveDkeys, serveOids, serveRecxs } from './enumerate.js';
 import { serveOutcome } from './faults/outcome.js';
 import { serveFetch } from './fetch/fetch.js';
 import { serveFetchMany } from './fetch/fetch_many.js';
@@ -100,6 +101,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   target.serve(OBJ_EC_QUERY, serveStripeQuery, keys('key_query'));
   target.serve(OBJ_BOUND_QUERY, serveBoundQuery, keys('key_query'));
   target.serve(OBJ_OID_LIST, serveOids, keys('obj_enum'));
+  target.serve(OBJ_CHANGE_LIST, serveChanges, keys('obj_enum'));
   target.serve(OBJ_CANCEL, async (_, request) => {
     await target.cancel(request);
     return { output: {} };

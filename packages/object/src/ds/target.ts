@@ -1,6 +1,7 @@
 import type { RpcDef, RpcReply, RpcRequest } from '@daos/cart';
 import { RelayCaller } from '@daos/cart/internal';
 import { dsContHandleLookup, dsContReclaimFor, type DsContHandle } from '@daos/container/ds';
+import { rewriteRefusal } from '@daos/container/internal';
 import { DaosError, EPOCH_MAX, isDaosError, objectIdIsNil, objectIdToString, type Epoch, type UnitOid } from '@daos/common';
 import { TlsTag, tlsKey, type RequestClass, type Xstream } from '@daos/engine';
 import { dsDtx, type Dtx } from '@daos/dtx/ds';
@@ -147,7 +148,7 @@ export class ObjTarget {
     const { head, dkey } = request.input;
     const admitted = this.readable(handle, request);
     const sessions = this.sessions.find(head.container);
-    if (!sessions || pastEpochOf(head) !== undefined || (head.flags & ObjFlag.OF_PAST) !== 0) return this.runRead(admitted, request, run);
+    if (!sessions || admitted.dtx?.isOfPast || (head.flags & ObjFlag.OF_PAST) !== 0) return this.runRead(admitted, request, run);
     const key = { oid: head.oid, dkey: dkey ?? undefined };
     return admit(sessions, sessions.table, head, [{ key, keep: LeaseLevel.SHARED }], () => {
       if (!sessions.table.wasJustReturned(key)) return this.runRead(admitted, request, run);
@@ -240,10 +241,11 @@ export class ObjTarget {
   private readable(handle: DsContHandle, { input: { head, dkey }, hlc: sentAt }: ReadRequest): AdmittedRead {
     this.check(handle, head, handle.canRead, 'reading');
     if (dkey) checkGroupOfRead(head, dkey);
-    const past = pastEpochOf(head);
-    if (past !== undefined) handle.checkEpoch?.(past);
     const isOpen = head.epoch === 0n || head.epoch === EPOCH_MAX;
-    const epoch = isOpen ? this.xs.hlc.get() : head.epoch;
+    const stable = handle.frozenBy?.stable;
+    const past = stable && (isOpen || head.epoch >= stable) ? stable : pastEpochOf(head);
+    if (past !== undefined && past !== stable) handle.checkEpoch?.(past);
+    const epoch = past ?? (isOpen ? this.xs.hlc.get() : head.epoch);
     const { dtiClient: uuid, dtiHlc: hlc } = head;
     const { flavours, unit } = objectOf(head, head);
     if (past !== undefined) return { handle, flavours, unit, epoch, dtx: new DtxHandle({ epoch, isOfPast: true, modificationCount: 0 }) };
@@ -262,6 +264,7 @@ export class ObjTarget {
 
   private writable(handle: DsContHandle, head: ObjHead): Admitted {
     this.check(handle, head, handle.canWrite, 'writing');
+    if (handle.frozenBy) throw rewriteRefusal(head.container, handle.frozenBy);
     if (handle.isPoolReadOnly) {
       throw new DaosError('NO_PERM', `pool ${head.pool} does not accept writes while it has the property reintegration:no_data_sync`);
     }

@@ -178,6 +178,18 @@ export const OBJ_OID_LIST = defineRpc({
   reply: { ...answer, oids: f.array(f.oid), next: f.nullable(f.bytes) },
 });
 
+/** Not in DAOS: the dkeys of one target that may have changed after the snapshot `epochLo`. Without a dkey, the object was punched. */
+export const OBJ_CHANGE_LIST = defineRpc({
+  name: 'OBJ_CHANGE_LIST',
+  module: MODULE,
+  version: VERSION,
+  index: 172,
+  callers: 'anyone',
+  request: { ...enumerate },
+  // The dkeys are the reply's data.
+  reply: { ...answer, changes: f.array(f.struct({ oid: f.oid, dkeyBytes: f.u32 })), next: f.nullable(f.bytes) },
+});
+
 export type ObjEnumerateIn = MessageOf<typeof enumerate>;
 export type ObjFetchManyIn = MessageOf<typeof fetchMany>;
 export type ObjFetchOut = MessageOf<typeof fetched>;

@@ -49,6 +49,11 @@ describe('the health of a pool', () => {
     expect(assess({ containers })).toEqual({ degraded: false, failures: [0, 2, 1, 1], commands: [], text: '' });
   });
 
+  it('reports an overdue snapshot as a problem, and a skipped one as a warning', () => {
+    const containers = [true, false].map((isOverdue) => container(`c-${isOverdue}`, 0, { missedSnapshot: { name: 'daily', isOverdue } }));
+    expect(assess({ containers }).text).toMatch(/^container c-true has missed the scheduled snapshot daily.*\nwarning: container c-false/);
+  });
+
   it('subtracts a rank that awaits its rebuild from containers that were created after its failure', () => {
     const map = mapOf(4, EXCLUDE);
     const containers = [0, 1, 2].map((factor) => container(`c${factor}`, factor, { healthyVersion: map.version }));

@@ -14,7 +14,7 @@ import {
   principalIsValid,
   uuidToBytes,
 } from '@daos/common';
-import { isQuotaProperty } from '@daos/common/internal';
+import { isExtraProperty } from '@daos/common/internal';
 
 import type { CONTAINER, PROPERTY, SECURITY } from '../../api/functions/container.js';
 import type { Arguments, Handlers } from '../../api/table.js';
@@ -27,7 +27,7 @@ import { closedOnFailure, countersBytes } from './pool.js';
 
 const [SNAPSHOT_CREATE, SNAPSHOT_OIT] = [1, 2];
 /** Programs expect a query of all properties to return DAOS_PROP_CO_NUM entries. */
-const DAOS_PROPERTIES = Object.values(ContProp).filter((number) => !isQuotaProperty(number));
+const DAOS_PROPERTIES = Object.values(ContProp).filter((number) => !isExtraProperty(number));
 
 export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
   daos_cont_create2: async ({ poh, uuid, props }) => uuid.write(uuidToBytes(await poh.contCreate(creationOf(props)))),

@@ -8,8 +8,10 @@ import type { ContGrant } from '../cont_service.js';
 import type { DsContHandle } from '../handle.js';
 import type { Allowance } from '../quota/allowance.js';
 import type { ContHealth } from '../redundancy.js';
+import type { Rewrite } from '../snapshot/rewrite.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
 import { CachedHealth } from './cached_health.js';
+import { CachedRewrite } from './cached_rewrite.js';
 import { ReadableEpochs } from './readable_epochs.js';
 
 /** What all handles of a container share on one target. */
@@ -18,6 +20,7 @@ export class OpenContainer {
   readonly uuid: Uuid;
   readonly health: CachedHealth;
   readonly epochs: ReadableEpochs;
+  readonly rewrite: CachedRewrite;
   handles = 0;
 
   /** `mapVersion`: not newer than the grant. `gap`: see `EpochsHost`. */
@@ -35,6 +38,9 @@ export class OpenContainer {
       now: () => xs.hlc.get(),
       fetchSnapshots: () => xs.onSystem<ContUuids, ContHistory>(ContTargetOp.HISTORY, { pool, container }),
     });
+    this.rewrite = new CachedRewrite(container, () =>
+      xs.onSystem<ContUuids, Rewrite | undefined>(ContTargetOp.REWRITE, { pool, container }),
+    );
     this.health = new CachedHealth(
       container,
       { isUnclean, mapVersion },
@@ -86,13 +92,19 @@ export class TargetHandle implements DsContHandle {
     return health.isUnclean ? health.healthyVersion : undefined;
   }
 
+  get frozenBy(): Rewrite | undefined {
+    return this.open.rewrite.restraining(this.handle);
+  }
+
   get checksum(): ContGrant['checksum'] {
     return this.grant.checksum;
   }
 
   prepare(mapVersion: number, epoch: Epoch | undefined, isWrite = false): Promise<void> | undefined {
     const leasing = this.child.lease.admit(isWrite ? mapVersion : 0);
-    return leasing ? leasing.then(() => this.prepareLeased(mapVersion, epoch)) : this.prepareLeased(mapVersion, epoch);
+    const preparing = leasing ? leasing.then(() => this.prepareLeased(mapVersion, epoch)) : this.prepareLeased(mapVersion, epoch);
+    const { rewrite } = this.open;
+    return preparing ? preparing.then(() => rewrite.verify(this.handle)) : rewrite.verify(this.handle);
   }
 
   checkEpoch(epoch: Epoch): void {

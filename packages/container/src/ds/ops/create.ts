@@ -38,6 +38,7 @@ function create(service: ContService, tx: RdbTx, params: CreateParams): void {
   const path = contPath(params.container);
   tx.createKvs(PATH_CONTS, uuidToBytes(params.container));
   contPropsStore(tx, params.container, props);
+  service.scheduler.propsStored(tx, params.container, props);
   tx.update(path, ContKey.GHCE, encodeU64(0n));
   service.setTimes(tx, params.container, { open: 0n, modify: service.pool.host.hlc.get() });
   service.setCounter(tx, params.container, ContKey.NHANDLES, 0);

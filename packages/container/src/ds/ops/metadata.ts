@@ -91,10 +91,12 @@ function setProps(service: ContService, tx: RdbTx, container: Uuid, props: reado
   if (label) relabel(service, tx, container, String(label.value));
   const stated = props.map((prop) => (prop.number === ContProp.STATUS ? contStatusNow(service.pool.map, true) : prop));
   contPropsStore(tx, container, stated);
+  service.scheduler.propsStored(tx, container, props);
 }
 
 async function tellTargets(service: ContService, container: Uuid, props: readonly PropertyEntry[]): Promise<void> {
   if (props.some(({ number }) => number === ContProp.STATUS)) await service.tellStatus(container, false);
+  if (props.some(({ number }) => number === ContProp.SNAP_SCHEDULE)) service.scheduler.request();
   if (hasQuota(props)) await service.quotas.query(await service.pool.read((tx) => contQuota(tx, container)), UsageEffort.BACKGROUND);
 }
 

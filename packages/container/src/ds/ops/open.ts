@@ -6,7 +6,7 @@ import type { RdbTx } from '@daos/rdb';
 import { dsSecContCapabilities } from '@daos/security/ds';
 import { canOpenContainer } from '@daos/security/rpc';
 
-import { ContOpenFlag, GRANT_HAS_QUOTA, type ContChecksum, type ContInfo } from '../../types.js';
+import { ContOpenFlag, GRANT_HAS_QUOTA, GRANT_IN_REWRITE, type ContChecksum, type ContInfo } from '../../types.js';
 import { contAcl, contChecksum, contNumber, contOwner } from '../cont_props.js';
 import type { ContGrant, ContService } from '../cont_service.js';
 import { ContKey, PATH_CONT_HANDLES, contHandlesPath } from '../layout.js';
@@ -14,6 +14,7 @@ import { contQuota } from '../quota/cont_quotas.js';
 import { hasLimits } from '../quota/reports.js';
 import { findHandle, handleEncode, handlesOf, type ContHandleRecord, type StoredHandle } from '../records.js';
 import { contCheckRedundancy, contIsUnclean } from '../redundancy.js';
+import { rewriteOf } from '../snapshot/rewrite.js';
 
 export interface OpenParams {
   readonly poolHandle: Uuid;
@@ -85,11 +86,12 @@ async function open(service: ContService, tx: RdbTx, container: Uuid, params: Op
 /** What targets have to know of a handle. */
 export function contGrant(service: ContService, tx: RdbTx, handle: Uuid, record: ContHandleRecord): ContGrant {
   const { container, capas, flags } = record;
+  const mayBeRewritten = service.rewriteGate.isChanging(container) || rewriteOf(tx, container) !== undefined;
   return {
     pool: service.pool.uuid,
     container,
     handle,
-    capas: hasLimits(contQuota(tx, container)) ? capas | GRANT_HAS_QUOTA : capas,
+    capas: capas | (hasLimits(contQuota(tx, container)) ? GRANT_HAS_QUOTA : 0) | (mayBeRewritten ? GRANT_IN_REWRITE : 0),
     checksum: contChecksum(tx, container),
     isUnclean: contIsUnclean(tx, service.pool.map, container),
     isForced: (flags & FORCE) !== 0,

@@ -1,135 +1,62 @@
-import { targetTag } from '@daos/cart';
-import { ComponentStatus, DaosError, ObjectType, Retry, type ObjectId, type PoolDomain, type PoolTarget } from '@daos/common';
+import { DaosError, ObjectType, isDaosError, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
-import { OBJ_OID_LIST, PAGE_ITEMS_MAX } from '../../rpc.js';
+import { OBJ_CHANGE_LIST, OBJ_OID_LIST } from '../../rpc.js';
 import { objectIdClassBits } from '../../key_flavours.js';
-import { clientIdOf, requestHead } from '../head.js';
-import { OPERATION_TIMEOUT_MS, callRetrying, type ObjOptions, type ShardTarget } from '../retry.js';
+import type { ObjOptions } from '../retry.js';
+import { listAllTargets } from './all_targets.js';
 
-/** A listing starts over when the pool map changes under it; a membership change takes two maps. */
-const PASSES_MAX = 8;
-const READABLE = ComponentStatus.UPIN | ComponentStatus.DRAIN;
-/** What these should hold is elsewhere, or not all here yet. */
-const INCOMPLETE = ComponentStatus.UP | ComponentStatus.DOWN;
-/** How long a target is waited for when others know its objects as well. */
-const DISPENSABLE_TIMEOUT_MS = 5000;
 /** Tables of object ids: of the container itself, no user's. */
 const INTERNAL_TYPES: readonly number[] = [ObjectType.OIT, ObjectType.OIT_V2];
 
-interface OidPage {
-  readonly oids: readonly ObjectId[];
-  readonly next?: Uint8Array | undefined;
-}
-
-/** The targets of a pool, addressed one by one. */
-function targetAt(cont: DcCont, { rank, index }: PoolTarget): ShardTarget {
-  const endpoint = { rank, tag: targetTag(index) };
-  const client = clientIdOf(cont);
-  return {
-    cont,
-    subject: `container ${cont.label ?? cont.uuid}, rank ${rank} target ${index}`,
-    address: () => ({ shard: 0, endpoint }),
-    head: (parts) => requestHead(cont, client, { hi: 0n, lo: 0n }, cont.pool.map.version, parts),
-  };
-}
-
-/** Fault domains that cannot tell all that they should hold. As many as the container's redundancy factor are not missed. */
-class LostDomains {
-  private readonly domains: readonly PoolDomain[];
-  private readonly lost: Set<PoolDomain>;
-
-  constructor(private readonly cont: DcCont) {
-    const { map } = cont.pool;
-    this.domains = map.domainsOf(map.faultLevel(cont.redundancyLevel));
-    this.lost = new Set(this.domains.filter((domain) => map.targetsOf(domain).some(({ status }) => (status & INCOMPLETE) !== 0)));
-  }
-
-  /** Whether a target is in such a domain, and others know all its objects. */
-  covers(target: PoolTarget): boolean {
-    const domain = this.domainOf(target);
-    return domain !== undefined && this.lost.has(domain) && this.lost.size <= this.cont.redundancyFactor;
-  }
-
-  /** Whether the replicas in all other domains would still do without one more. */
-  get mayGrow(): boolean {
-    return this.lost.size < this.cont.redundancyFactor;
-  }
-
-  add(target: PoolTarget): void {
-    const domain = this.domainOf(target);
-    if (domain) this.lost.add(domain);
-  }
-
-  private domainOf({ position }: PoolTarget): PoolDomain | undefined {
-    return this.domains.find(({ targetStart, targetCount }) => position >= targetStart && position < targetStart + targetCount);
-  }
+export interface ChangedObject {
+  readonly oid: ObjectId;
+  /** Undefined: any of them, because the object was punched. */
+  readonly dkeys: readonly Buffer[] | undefined;
 }
 
 /**
  * All objects of a container that hold data, each once, target after target. Not a snapshot, unless at an epoch: objects made or punched
- * meanwhile may or may not appear. Targets that do not answer are left out as long as replicas of all objects are elsewhere; else the error
- * names the rank. All ids are remembered until the end. DER_STALE when the pool map keeps changing.
+ * meanwhile may or may not appear. All ids are remembered until the end. Throws as `listAllTargets`.
  */
 export async function* dcObjListAll(cont: DcCont, options: ObjOptions = {}): AsyncIterable<ObjectId> {
   const seen = new Set<string>();
-  for (let pass = 0; pass < PASSES_MAX; pass++) {
-    const { version } = cont.pool.map;
-    for await (const oids of listPages(cont, options)) {
-      for (const oid of oids) {
-        const text = `${oid.hi}.${oid.lo}`;
-        if (seen.has(text) || INTERNAL_TYPES.includes(objectIdClassBits(oid) >>> 24)) continue;
-        seen.add(text);
-        yield oid;
+  for await (const { output } of listAllTargets(cont, { rpc: OBJ_OID_LIST, epochLo: 0n, options })) {
+    for (const oid of output.oids) {
+      const text = objectIdToString(oid);
+      if (seen.has(text) || isInternal(oid)) continue;
+      seen.add(text);
+      yield oid;
+    }
+  }
+}
+
+/**
+ * All that may read differently at the snapshot `since` and at `options.epoch` or now, and some that does not. The result is complete only
+ * if that snapshot still exists afterwards. DER_NOTSUPPORTED while a target has no change log.
+ */
+export async function dcObjListChanges(cont: DcCont, since: Epoch, options: ObjOptions = {}): Promise<ChangedObject[]> {
+  const objects = new Map<string, { oid: ObjectId; dkeys: Set<string> | undefined }>();
+  try {
+    for await (const { output, data } of listAllTargets(cont, { rpc: OBJ_CHANGE_LIST, epochLo: since, options })) {
+      const keys = Buffer.from(data);
+      let at = 0;
+      for (const { oid, dkeyBytes } of output.changes) {
+        const dkey = keys.toString('latin1', at, (at += dkeyBytes));
+        const { dkeys } = objects.get(objectIdToString(oid)) ?? { dkeys: new Set<string>() };
+        if (!isInternal(oid)) objects.set(objectIdToString(oid), { oid, dkeys: dkey === '' ? undefined : dkeys?.add(dkey) });
       }
     }
-    // otherwise objects may have moved to targets that were passed already, or that the earlier map did not list
-    if (cont.pool.map.version === version) return;
-  }
-  throw new DaosError('STALE', `the pool map kept changing while the objects of container ${cont.label ?? cont.uuid} were listed; retry`);
-}
-
-/** One pass over the targets of the present pool map. It ends early when the map changes. */
-async function* listPages(cont: DcCont, options: ObjOptions): AsyncIterable<readonly ObjectId[]> {
-  const lost = new LostDomains(cont);
-  const { targets, version } = cont.pool.map;
-  for (const target of targets) {
-    if ((target.status & READABLE) === 0 || lost.covers(target)) continue;
-    let anchor: Uint8Array | undefined;
-    do {
-      if (cont.pool.map.version !== version) return;
-      const page = await listPage(cont, target, anchor, lost, options);
-      if (page) yield page.oids;
-      anchor = page?.next;
-    } while (anchor);
-  }
-}
-
-/** Undefined when the target does not answer and is not missed. */
-async function listPage(
-  cont: DcCont,
-  target: PoolTarget,
-  anchor: Uint8Array | undefined,
-  lost: LostDomains,
-  options: ObjOptions,
-): Promise<OidPage | undefined> {
-  const isDispensable = lost.mayGrow;
-  const { timeoutMs = OPERATION_TIMEOUT_MS } = options;
-  try {
-    const { output } = await callRetrying({
-      obj: targetAt(cont, target),
-      group: 0,
-      write: false,
-      rpc: OBJ_OID_LIST,
-      flags: 0,
-      apiFlags: 0,
-      options: isDispensable ? { ...options, timeoutMs: Math.min(timeoutMs, DISPENSABLE_TIMEOUT_MS) } : options,
-      make: (head) => ({ head, epochLo: 0n, limit: PAGE_ITEMS_MAX, anchor }),
-    });
-    return output;
   } catch (error) {
-    if (!isDispensable || !Retry.isSilent(error)) throw error;
-    lost.add(target);
-    return undefined;
+    if (!isDaosError(error, 'UNREG')) throw error;
+    throw new DaosError('NOTSUPPORTED', 'a server runs a release that cannot list changes: upgrade it', { cause: error });
   }
+  return Array.from(objects.values(), ({ oid, dkeys }) => ({
+    oid,
+    dkeys: dkeys && Array.from(dkeys, (key) => Buffer.from(key, 'latin1')),
+  }));
+}
+
+function isInternal(oid: ObjectId): boolean {
+  return INTERNAL_TYPES.includes(objectIdClassBits(oid) >>> 24);
 }

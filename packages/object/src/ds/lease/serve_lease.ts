@@ -27,6 +27,7 @@ export async function serveLease(target: ObjTarget, request: RpcRequest<ObjLease
     const found = readNow(target, admitted, dkey, content.iods);
     if (!found) return replyOf(admitted);
     compareValues(content, found);
+    if (admitted.handle.frozenBy) return replyOf(admitted);
     return replyOf(admitted, target.leases.grant(key, holder, lastWritten(found), admitted.epoch));
   });
 }

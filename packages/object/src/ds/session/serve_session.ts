@@ -48,6 +48,7 @@ export async function serveAcquire(
   if (objects.some(({ dkey }) => dkey?.length === 0)) throw new DaosError('INVAL', 'empty dkey');
   const admitted = await target.admitChecks(head);
   if (input.level === LeaseLevel.EXCLUSIVE) requireWritable(admitted);
+  if (admitted.handle.frozenBy) return { output: { objects: objects.map(() => ({ level: LeaseLevel.NONE })), ...answerOf(admitted, 0n) } };
   const parts = objects.map((object) => objectOf(object, head));
   const sessions = target.sessions.find(head.container);
   const session = sessions?.table.find(head, input.instance);

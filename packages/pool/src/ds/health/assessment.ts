@@ -49,6 +49,8 @@ const PROBLEM_FINDERS = [
   uncleanContainers,
   idleServiceReplicas,
   shortfalls,
+  interruptedRollbacks,
+  missedSnapshots,
   expiringCertificates,
 ];
 
@@ -164,6 +166,27 @@ function uncleanContainers({ containers, map, returns, name }: HealthFacts): Poo
       setHealthy,
     ),
   ];
+}
+
+function interruptedRollbacks({ containers, name }: HealthFacts): PoolProblem[] {
+  const interrupted = containers.filter(({ interruptedAt }) => interruptedAt !== undefined);
+  return interrupted.slice(0, NAMES_MAX).map((container) => ({
+    text: `container ${nameOf(container)} is read-only, because its rollback or restore was interrupted; repeat that, or undo it`,
+    command: `daos container rollback ${name} ${nameOf(container)} --epc 0x${container.interruptedAt?.toString(16)}`,
+  }));
+}
+
+function missedSnapshots({ containers, name }: HealthFacts): PoolProblem[] {
+  return [true, false].flatMap((isOverdue) => {
+    const group = containers.filter(({ missedSnapshot }) => missedSnapshot?.isOverdue === isOverdue);
+    const [first] = group;
+    if (!first?.missedSnapshot) return [];
+    const text = `container ${namesOf(group)} has missed the scheduled snapshot ${first.missedSnapshot.name}`;
+    return {
+      text: isOverdue ? `${text}, which is being retried` : `warning: ${text}`,
+      command: `daos container ${isOverdue ? 'create-snap' : 'list-snap'} ${name} ${nameOf(first)}`,
+    };
+  });
 }
 
 function idleServiceReplicas({ idleReplicas, name }: HealthFacts): PoolProblem[] {

@@ -10,4 +10,8 @@ export interface ContainerState extends PoolContainer {
   readonly healthyVersion: number;
   /** `recovering`: it becomes healthy if the failed targets return with its data. `manual`: only its owner can set it healthy. */
   readonly unclean: 'recovering' | 'manual' | undefined;
+  /** A scheduled snapshot that is still due, or whose time has passed. */
+  readonly missedSnapshot?: { readonly name: string; readonly isOverdue: boolean } | undefined;
+  /** The snapshot that it shows since a rollback or restore was interrupted. */
+  readonly interruptedAt?: bigint | undefined;
 }

@@ -1,0 +1,58 @@
+// What rollbacks, diffs and incremental backups need beyond the interface `Container`.
+import type { Epoch, ObjectId } from '@daos/common';
+import { dcContBeginRewrite, dcContEndRewrite, type DcCont } from '@daos/container/dc';
+import { assert } from '@daos/gurt';
+import { dcObjLife, dcObjListChanges, dcObjOpen, dcObjSettleFailed, type ChangedObject, type ObjLife } from '@daos/object/dc';
+
+import { ClientContainer } from './container.js';
+import type { Container } from './container_types.js';
+
+/** See `dcObjListChanges`. `until`: a snapshot, or undefined for the present. */
+export async function listChanges(
+  container: Container,
+  since: Epoch,
+  until: Epoch | undefined,
+  signal: AbortSignal,
+): Promise<ChangedObject[]> {
+  return since === until ? [] : dcObjListChanges(dcOf(container), since, { epoch: until, signal });
+}
+
+/** DER_NOTSUPPORTED unless `listChanges` works. */
+export async function checkChangeLog(container: Container): Promise<void> {
+  const dc = dcOf(container);
+  await dcObjListChanges(dc, dc.info.openTime);
+}
+
+/** As `DaosObject.life`, at a snapshot or now. */
+export function lifeAt(container: Container, oid: ObjectId, dkey: Uint8Array, epoch: Epoch | undefined): Promise<ObjLife> {
+  return dcObjLife(dcObjOpen(dcOf(container), oid, { writable: false }), dkey, { epoch });
+}
+
+/**
+ * Until `endRewrite`, other handles write nothing and read the snapshot `stable`, even if this process dies. That is a new snapshot of
+ * this name, unless an interrupted rewrite is resumed.
+ */
+export function beginRewrite(
+  container: Container,
+  name: string,
+  otherWriters: 'refuse' | 'evict' | 'keep',
+): Promise<{ stable: Epoch; isResumed: boolean }> {
+  return dcContBeginRewrite(dcOf(container), name, otherWriters);
+}
+
+/** For the owner of a rewrite: resolves when each of its failed or cancelled modifications is in the change log, or never will be. */
+export async function settleRewrite(container: Container): Promise<void> {
+  await dcObjSettleFailed(dcOf(container));
+  // Resuming makes the targets finish what they have begun.
+  await beginRewrite(container, '', 'keep');
+}
+
+/** Shows all modifications since `beginRewrite` at once. With a name, it also takes a snapshot of them. */
+export function endRewrite(container: Container, name?: string): Promise<void> {
+  return dcContEndRewrite(dcOf(container), name);
+}
+
+function dcOf(container: Container): DcCont {
+  assert(container instanceof ClientContainer, 'the container was opened by this library');
+  return container.dc;
+}

@@ -1,0 +1,121 @@
+import { f, messageCodec } from '@daos/cart';
+import { DaosError, type Epoch, type Uuid } from '@daos/common';
+import type { OpId } from '@daos/pool/ds';
+import type { RdbTx } from '@daos/rdb';
+import { canWriteData } from '@daos/security/rpc';
+
+import { OtherWriters } from '../../types.js';
+import type { ContService } from '../cont_service.js';
+import { ContKey, contPath } from '../layout.js';
+import { checkWrites, openHandle, type HandleRef } from '../ops/open_handle.js';
+import { findHandle, handlesOf } from '../records.js';
+import { takeSnapshot } from './store.js';
+
+/**
+ * Makes any number of modifications by one handle atomic, for a rollback or an incremental restore.
+ *
+ * 1. The writes of all other handles are stopped.
+ * 2. A snapshot is taken, and they read that in place of the present.
+ * 3. The owner modifies the container. If it dies, step 2 stays in force until another handle takes over.
+ * 4. The owner ends the rewrite, and all handles see the result.
+ */
+export interface Rewrite {
+  /** A container handle. */
+  readonly owner: Uuid;
+  /** The snapshot; 0 in step 1. */
+  readonly stable: Epoch;
+}
+
+const CODEC = messageCodec({ owner: f.uuid, stable: f.u64 });
+
+/** One whose owner has died in step 1 has modified nothing, and does not count. */
+export function rewriteOf(tx: RdbTx, container: Uuid): Rewrite | undefined {
+  const bytes = tx.lookup(contPath(container), ContKey.REWRITE);
+  const rewrite = bytes && CODEC.decode(bytes);
+  return rewrite && (rewrite.stable > 0n || findHandle(tx, rewrite.owner)) ? rewrite : undefined;
+}
+
+/** The snapshot that clients read because the owner of a rewrite is gone. */
+export function interruptedRewrite(tx: RdbTx, container: Uuid): Epoch | undefined {
+  const rewrite = rewriteOf(tx, container);
+  return rewrite && !findHandle(tx, rewrite.owner) ? rewrite.stable : undefined;
+}
+
+export function rewriteRefusal(container: Uuid, { stable }: Rewrite): DaosError {
+  const remedy = `; if that was interrupted, repeat it, or undo it with: daos container rollback POOL CONTAINER --epc 0x${stable.toString(16)}`;
+  return new DaosError('BUSY', `container ${container} is read-only during a rollback or restore${stable > 0n ? remedy : ''}`);
+}
+
+export function checkNoRewrite(tx: RdbTx, container: Uuid): void {
+  const rewrite = rewriteOf(tx, container);
+  if (rewrite) throw rewriteRefusal(container, rewrite);
+}
+
+/** Steps 1 and 2, or takes an interrupted rewrite over. `name` is that of the snapshot. Idempotent. DER_BUSY, DER_NO_PERM. */
+export async function contBeginRewrite(
+  service: ContService,
+  ref: HandleRef,
+  { name, writers }: { readonly name: string; readonly writers: number },
+): Promise<{ stable: Epoch; isResumed: boolean }> {
+  const { pool, host } = service;
+  const { container, handle: owner } = ref;
+  const checkRight = (tx: RdbTx): void => checkWrites(openHandle(service, tx, ref), 'roll back', ref);
+  const takeOver = async (tx: RdbTx): Promise<Epoch> => {
+    checkRight(tx);
+    const stable = rewriteOf(tx, container)?.stable ?? 0n;
+    await dealWithWriters(service, tx, ref, writers);
+    store(service, tx, container, { owner, stable });
+    return stable;
+  };
+  await pool.read(checkRight);
+  const earlier = await service.rewriteGate.change(container, () => pool.change(takeOver));
+  if (earlier > 0n) {
+    // The last writes of the earlier owner have to be in the change log.
+    await host.snapshotTaken(service.ranks(), pool.uuid, container, pool.host.hlc.get());
+    return { stable: earlier, isResumed: true };
+  }
+  const check = (tx: RdbTx): void => {
+    if (ownRewrite(service, tx, ref).stable > 0n) throw new DaosError('AGAIN', 'an earlier attempt of this request has just succeeded');
+  };
+  const changeRewrite = (tx: RdbTx, stable: Epoch): void => store(service, tx, container, { owner, stable });
+  return { stable: await takeSnapshot(service, container, { name, check, changeRewrite }), isResumed: false };
+}
+
+/** Step 4. With a name, the same commit takes a snapshot of the result. */
+export async function contEndRewrite(service: ContService, op: OpId, ref: HandleRef, name: string | undefined): Promise<void> {
+  const check = (tx: RdbTx): void => void ownRewrite(service, tx, ref);
+  const changeRewrite = (tx: RdbTx): void => store(service, tx, ref.container, undefined);
+  const end = async (tx: RdbTx): Promise<{ result: undefined }> => {
+    check(tx);
+    changeRewrite(tx);
+    return { result: undefined };
+  };
+  if (name !== undefined) return void (await takeSnapshot(service, ref.container, { op, name, check, changeRewrite }));
+  await service.pool.read((tx) => checkWrites(openHandle(service, tx, ref), 'roll back', ref));
+  await service.rewriteGate.change(ref.container, () => service.pool.write(op, end, () => undefined));
+}
+
+async function dealWithWriters(service: ContService, tx: RdbTx, { container, handle }: HandleRef, policy: number): Promise<void> {
+  const others = handlesOf(tx, container).filter(({ uuid, record }) => uuid !== handle && canWriteData(record.capas));
+  if (policy === OtherWriters.evict) return service.closeHandles(tx, others);
+  const owner = rewriteOf(tx, container)?.owner;
+  if (others.some(({ uuid }) => uuid === owner)) {
+    throw new DaosError('BUSY', 'another rollback or restore of the container is running; if its host has crashed, use --force');
+  }
+  if (others.length === 0 || policy === OtherWriters.keep) return;
+  const count = others.length === 1 ? '1 other client has' : `${others.length} other clients have`;
+  throw new DaosError('BUSY', `${count} the container open for writing; stop its mounts and programs, or use --force`);
+}
+
+function ownRewrite(service: ContService, tx: RdbTx, ref: HandleRef): Rewrite {
+  openHandle(service, tx, ref);
+  const rewrite = rewriteOf(tx, ref.container);
+  if (rewrite?.owner === ref.handle) return rewrite;
+  throw new DaosError('NO_PERM', `this handle has begun no rollback or restore of container ${ref.container}`);
+}
+
+function store(service: ContService, tx: RdbTx, container: Uuid, rewrite: Rewrite | undefined): void {
+  service.rewriteGate.check();
+  if (rewrite) tx.update(contPath(container), ContKey.REWRITE, CODEC.encode(rewrite));
+  else tx.delete(contPath(container), ContKey.REWRITE);
+}
