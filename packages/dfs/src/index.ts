@@ -4,7 +4,7 @@ export { dfsFromGlobal, dfsHandleFromGlobal, dfsHandleToGlobal, dfsToGlobal } fr
 export { Dfs, type AccessMask, type DfsDefaults } from './dfs.js';
 export { DfsDirectory } from './handles/directory.js';
 export type { DirectoryEntry, DirectoryEntryPlus, DirectoryEntryWithContent } from './handles/listed.js';
-export { dfsReadTimes, dfsWriteTimes, type DirectoryTimes, type EntryTimes } from './entry_times.js';
+export { dfsReadTimes, dfsWriteTimes, type DirectoryTimes, type EntryTimes } from './history/entry_times.js';
 export { DfsError, ERRNO, errnoOfDer, isDfsError, type ErrnoName } from './error.js';
 export { DfsFile, PUNCH_TO_END, type Fate, type FileAccess, type FileRange, type Offset, type Sighting } from './handles/file.js';
 export { DfsHandle, needsLook, type AttributeChange, type EntryPlace, type SetAttributesOptions } from './handles/handle.js';

@@ -133,15 +133,14 @@ export function timeOfEpoch(epoch: bigint): bigint {
 
 /**
  * Times that stat shows. The object's last modification counts for files and directories, unless a user has set mtime since: then
- * `objectHlc` in the inode is the object's highest epoch at that time, and the stored times are shown. `modifiedEpoch` is earlier than
- * `maxEpoch` in a directory where only attributes of entries have changed since.
+ * `objectHlc` in the inode is the object's highest epoch at that time, and the stored times are shown. The epoch can fall below that,
+ * when aggregation removes the traces of a deletion.
  */
-export function effectiveTimes(inode: Inode, maxEpoch: bigint, modifiedEpoch = maxEpoch): Times {
+export function effectiveTimes(inode: Inode, modifiedEpoch: bigint): Times {
   const stored = { mtimeNs: inode.mtimeNs, ctimeNs: inode.ctimeNs };
   if (modifiedEpoch === 0n) return stored;
   const changed = timeOfEpoch(modifiedEpoch);
-  const setAt = inode.objectHlc === 0n ? undefined : timeOfEpoch(inode.objectHlc);
-  if (setAt !== undefined && changed <= setAt && setAt <= timeOfEpoch(maxEpoch)) return stored;
+  if (inode.objectHlc > 0n && changed <= timeOfEpoch(inode.objectHlc)) return stored;
   return { mtimeNs: changed, ctimeNs: inode.ctimeNs > changed ? inode.ctimeNs : changed };
 }
 

@@ -353,7 +353,7 @@ export class DfsDirectory extends DfsHandle {
 
   protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx): Promise<DfsStat> {
     const [own, { epoch, modifiedEpoch }] = await Promise.all([inode, directoryEpochs(this.object, tx)]);
-    return statOfInode(own, effectiveTimes(own, epoch, modifiedEpoch), { epoch });
+    return statOfInode(own, effectiveTimes(own, modifiedEpoch), { epoch });
   }
 
   protected override changed({ chunkSize, objectClass }: InodeChange): void {

@@ -66,7 +66,7 @@ export function decodeAnnotation(bytes: Buffer | undefined): (ContentVersion & {
  */
 export function annotationOfCopy(bytes: Buffer, inode: Inode, times: Times, epoch: Epoch): Buffer | undefined {
   const stored = decodeAnnotation(bytes);
-  if (!stored || stored.epoch === 0n) return undefined;
+  if (!stored || stored.epoch === 0n || inode.objectHlc > stored.epoch) return undefined;
   const { mtimeNs, ctimeNs } = effectiveTimes(inode, stored.epoch);
   return mtimeNs === times.mtimeNs && ctimeNs === times.ctimeNs ? encodeAnnotation({ ...stored, epoch }, stored.payload) : undefined;
 }

@@ -138,7 +138,7 @@ function placeOf({ directory, rest, isMissing }: Walked, { fileLinks }: HostPath
     const link = mount ? linkAt(root) : readableLinkAt(root);
     if (link) {
       const path = below(`/${relative(root, directory)}`, rest);
-      if (mount) return { ...link, path, root, via: 'mount', isMissing, isReadOnly: mount.isReadOnly, snapshot: snapshotAt(root, mount) };
+      if (mount) return { ...link, path, root, via: 'mount', isMissing, ...accessAt(root, mount) };
       return { ...link, path, root, via: hasEntries(root) ? 'copy' : 'link', isMissing: false, isReadOnly: false, snapshot: undefined };
     }
     if (root === (mount?.mountPoint ?? '/')) break;
@@ -154,10 +154,11 @@ function mountOf(directory: string, device: bigint): HostMount | undefined {
     .at(-1);
 }
 
-function snapshotAt(root: string, { isReadOnly }: HostMount): HostPlace['snapshot'] {
-  if (!isReadOnly) return undefined;
+/** A writable mount has snapshots too, in `.snapshots`. */
+function accessAt(root: string, { isReadOnly }: HostMount): Pick<HostPlace, 'isReadOnly' | 'snapshot'> {
   const object = mountedObject(root);
-  return object ? object.snapshot : 'unknown';
+  const snapshot = !object && isReadOnly ? 'unknown' : object?.snapshot;
+  return { isReadOnly: isReadOnly || snapshot !== undefined, snapshot };
 }
 
 /** Reading an attribute requires read permission, which a directory that is only passed through need not grant. */

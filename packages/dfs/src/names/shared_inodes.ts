@@ -3,7 +3,7 @@ import { DaosError, objectIdEquals, type ObjectId } from '@daos/common';
 
 import { NO_XATTRS, entryFetchWithTarget, type FoundEntry, type WholeEntry } from '../entry.js';
 import type { EntryPlace } from '../handles/handle.js';
-import { S_IFMT, S_IFSHARED, encodeOid, type Inode } from '../layout.js';
+import { ROOT_NAME, S_IFMT, S_IFSHARED, encodeOid, type Inode } from '../layout.js';
 
 /**
  * Inodes of files that have, or had, several names. Such a file's inode stands beside the root's, in the superblock's object, and each of
@@ -27,6 +27,11 @@ export function sharedIdOf({ hi, lo }: ObjectId): ObjectId {
 /** Where the inode stands that names with this id share. */
 export function sharedName(id: ObjectId): Buffer {
   return Buffer.from(NAME_PREFIX + encodeOid(id).toString('hex'));
+}
+
+/** Whether a dkey of the superblock's object holds an inode. The others hold its settings, sessions, locks and uploads. */
+export function isInodeKey(dkey: Uint8Array): boolean {
+  return ROOT_NAME.equals(dkey) || Buffer.from(dkey).toString('latin1').startsWith(NAME_PREFIX);
 }
 
 /** An entry that leads to the shared inode with this ID. */

@@ -84,8 +84,8 @@ export class ModelContainer {
   /** A tree as text, with all that `stat` and `listxattr` show. */
   describe(at: EntryName = { directory: SUPERBLOCK, name: ROOT_NAME }, path = ''): string[] {
     const { inode, xattrs } = this.entry(at) as StoredEntry;
-    const { data, epoch, modifiedEpoch, entries } = this.object(inode.oid);
-    const times = effectiveTimes(inode, epoch, modifiedEpoch);
+    const { data, modifiedEpoch, entries } = this.object(inode.oid);
+    const times = effectiveTimes(inode, modifiedEpoch);
     const own = describeInode(path, { ...inode, ...times, nlink: inode.linkCount ?? 1 }, [...xattrs.keys()], data);
     return [
       own,

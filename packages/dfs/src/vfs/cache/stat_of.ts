@@ -6,7 +6,7 @@ import type { Node } from './node.js';
 /** The times that `stat` shows, with this client's buffered changes. */
 export function timesOf({ inode, content, modifiedNs }: Node): Times {
   if (modifiedNs !== undefined) return { mtimeNs: modifiedNs, ctimeNs: inode.ctimeNs > modifiedNs ? inode.ctimeNs : modifiedNs };
-  return inode.objectHlc === COMMIT_EPOCH ? inode : effectiveTimes(inode, content.epoch, content.modifiedEpoch);
+  return inode.objectHlc === COMMIT_EPOCH ? inode : effectiveTimes(inode, content.modifiedEpoch);
 }
 
 /** A node's attributes as the cache has them. */

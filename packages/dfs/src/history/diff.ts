@@ -1,0 +1,156 @@
+import type { Container } from '@daos/client';
+import { listChanges } from '@daos/client/internal';
+import { DaosError, objectIdEquals, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
+import { decodeByteText } from '@daos/gurt';
+
+import { ROOT_NAME, isDirectory, isFile, type Inode } from '../layout.js';
+import { readRoots } from '../mount.js';
+import { isReference, sharedIdOf } from '../names/shared_inodes.js';
+import { effectiveTimes } from '../stat.js';
+import { treeChanges } from './tree_changes.js';
+import { TreeView, pagesOf, type StoredEntry } from './tree_view.js';
+
+export interface PathChange {
+  readonly kind: 'added' | 'removed' | 'modified' | 'renamed';
+  /** Absolute, as byte text. */
+  readonly path: string;
+  /** The path before a rename. */
+  readonly from?: string;
+}
+
+export interface DiffOptions {
+  readonly since: Epoch;
+  readonly until: Epoch;
+  readonly signal: AbortSignal;
+  readonly progress?: { searched?: number };
+}
+
+/**
+ * The paths that differ between two snapshots, sorted. The contents of a renamed directory are listed only if they have changed too. The
+ * change log names the inodes, and the tree is searched until their paths are known.
+ */
+export async function diffSnapshots(container: Container, { since, until, signal, progress }: DiffOptions): Promise<PathChange[]> {
+  const { superblock } = await readRoots(container, container.label ?? container.uuid);
+  const stateAt = (epoch: Epoch): State => new State(new TreeView(container, container.txOpenSnap(epoch), signal, progress), superblock);
+  const [older, newer] = [stateAt(since), stateAt(until)];
+  const { before, after, live } = await treeChanges(superblock, await listChanges(container, since, until, signal), older.view, newer.view);
+  const touched = new Set([...live.values(), ...after.map(({ inode }) => inode.oid)].map(identityOf));
+  const changedPlaces = new Set(after.map(placeOf));
+  for (const entry of before) older.add(entry);
+  for (const entry of after) newer.add(entry);
+  const wanted = new Set([...touched].filter((id) => !newer.isComplete(id)));
+  // The path of a changed directory is known only when the walk has reached it.
+  for (const { directory } of [...before, ...after]) if (live.has(objectIdToString(directory))) wanted.add(identityOf(directory));
+  const visit = (entry: StoredEntry): void => {
+    const id = identityOf(entry.inode.oid);
+    if (!touched.has(id) && !isDirectory(entry.inode)) return;
+    if (!changedPlaces.has(placeOf(entry))) for (const state of [older, newer]) state.add(entry);
+    if (newer.isComplete(id)) wanted.delete(id);
+  };
+  await newer.view.walk(superblock, visit, () => wanted.size === 0);
+  const kept = [...touched].filter((id) => older.inodes.has(id) && newer.inodes.has(id));
+  for (const state of [older, newer]) await state.readTimes(kept);
+  await checkSnapshots(container, [since, until], signal);
+  const all = new Set([...touched, ...before.map(({ inode }) => identityOf(inode.oid))]);
+  return merged([...all].flatMap((id) => changesOf(id, older, newer)));
+}
+
+/** Call it after reading snapshots: without one, aggregation may have removed versions or changes before they were read. */
+export async function checkSnapshots(container: Container, epochs: readonly Epoch[], signal: AbortSignal): Promise<void> {
+  const existing = await container.listSnapshots({ signal });
+  if (!epochs.every((epoch) => existing.includes(epoch)))
+    throw new DaosError('NONEXIST', 'the snapshot was destroyed while it was being read');
+}
+
+/** What is known of one snapshot, by the identity of inodes. */
+class State {
+  readonly inodes = new Map<string, Inode>();
+  private readonly links = new Map<string, Map<string, StoredEntry>>();
+
+  constructor(
+    readonly view: TreeView,
+    private readonly superblock: ObjectId,
+  ) {}
+
+  add(entry: StoredEntry): void {
+    const id = identityOf(entry.inode.oid);
+    if (!isReference(entry.inode)) this.inodes.set(id, entry.inode);
+    const isSharedInode = objectIdEquals(entry.directory, this.superblock) && !entry.name.equals(ROOT_NAME);
+    if (!isSharedInode) this.links.set(id, this.linksOf(id).set(placeOf(entry), entry));
+  }
+
+  /** By place. */
+  linksOf(id: string): Map<string, StoredEntry> {
+    return this.links.get(id) ?? new Map<string, StoredEntry>();
+  }
+
+  isComplete(id: string): boolean {
+    const inode = this.inodes.get(id);
+    return inode !== undefined && this.linksOf(id).size >= (inode.linkCount ?? 1);
+  }
+
+  /** Replaces the stored times with those that stat shows. */
+  async readTimes(ids: readonly string[]): Promise<void> {
+    const inodes = ids.flatMap((id) => this.inodes.get(id) ?? []).filter((inode) => isFile(inode) || isDirectory(inode));
+    for (const page of pagesOf(inodes)) {
+      const epochs = await this.view.modifiedEpochs(page.map(({ oid }) => oid));
+      page.forEach((inode, i) => this.inodes.set(identityOf(inode.oid), { ...inode, ...effectiveTimes(inode, epochs[i] ?? 0n) }));
+    }
+  }
+
+  /** Without the entries that cannot be reached from the root. */
+  pathsOf(entries: Iterable<StoredEntry>): string[] {
+    return [...entries].flatMap((entry) => this.pathOf(entry) ?? []).sort();
+  }
+
+  private pathOf(entry: StoredEntry): string | undefined {
+    const names: string[] = [];
+    for (
+      let at: StoredEntry | undefined = entry;
+      at && names.length <= this.links.size;
+      [at] = this.linksOf(identityOf(at.directory)).values()
+    ) {
+      if (objectIdEquals(at.directory, this.superblock)) return `/${names.reverse().join('/')}`;
+      names.push(decodeByteText(at.name));
+    }
+    return undefined;
+  }
+}
+
+function changesOf(id: string, older: State, newer: State): PathChange[] {
+  const only = (state: State, other: State): string[] =>
+    state.pathsOf([...state.linksOf(id)].flatMap(([place, entry]) => (other.linksOf(id).has(place) ? [] : entry)));
+  const [removed, added] = [only(older, newer), only(newer, older)];
+  const changes: PathChange[] = removed.slice(added.length).map((path) => ({ kind: 'removed', path }));
+  for (const [i, path] of added.entries()) {
+    const from = removed[i];
+    changes.push(from === undefined ? { kind: 'added', path } : { kind: 'renamed', path, from });
+  }
+  const [old, now] = [older.inodes.get(id), newer.inodes.get(id)];
+  // A rename alone changes ctime.
+  const isRenamed = added.length > 0 && added.length === removed.length;
+  const compared = ['mode', 'uid', 'gid', 'mtimeNs', ...(isRenamed ? [] : (['ctimeNs'] as const))] as const;
+  if (!old || !now || compared.every((field) => old[field] === now[field])) return changes;
+  const newPaths = new Set(added.slice(removed.length));
+  const modified = newer.pathsOf(newer.linksOf(id).values()).filter((path) => !newPaths.has(path));
+  return [...changes, ...modified.map((path): PathChange => ({ kind: 'modified', path }))];
+}
+
+/** A path that was removed and added, as editors and S3 save a file, counts as modified. */
+function merged(changes: readonly PathChange[]): PathChange[] {
+  const pathsOf = (wanted: PathChange['kind']): Set<string> => new Set(changes.flatMap(({ kind, path }) => (kind === wanted ? path : [])));
+  const [removed, added] = [pathsOf('removed'), pathsOf('added')];
+  return changes
+    .filter(({ kind, path }) => kind !== 'removed' || !added.has(path))
+    .map((change): PathChange => (change.kind === 'added' && removed.has(change.path) ? { ...change, kind: 'modified' } : change))
+    .sort((a, b) => Number(a.path > b.path) - Number(a.path < b.path));
+}
+
+/** The same for an inode and its hard links. */
+function identityOf(oid: ObjectId): string {
+  return objectIdToString(sharedIdOf(oid));
+}
+
+function placeOf({ directory, name }: StoredEntry): string {
+  return `${objectIdToString(directory)}/${name.toString('latin1')}`;
+}
