@@ -45,7 +45,9 @@ export class DataRequests {
   private open(request: Request): Reply {
     const { mounted } = this;
     const flags = request.u32();
-    return andThen(mounted.vfs.open(mounted.id(request.node), openModeOf(mounted, flags, false)), ({ file, keepsPages }): Reply => {
+    const mode = openModeOf(mounted, flags, false);
+    if (mode.writes && !mounted.source.dfs.writable) throw new ErrnoError('EROFS', 'this part of the mount is read-only');
+    return andThen(mounted.vfs.open(mounted.id(request.node), mode), ({ file, keepsPages }): Reply => {
       const reply = (): Answer => openedReply(mounted, request, file, flags, keepsPages);
       return (flags & O_TRUNC) === 0 ? reply() : this.truncateAtOpen(request, file).then(reply);
     });

@@ -13,16 +13,18 @@ import type { Part, VolumeOptions } from './volume.js';
 /** How long the kernel relies on what stands here: DAOS's time for what is no container's. */
 const KEPT_MS = 307_000;
 const ABSENT_MS = 1000;
-const VALIDITY = { nameMs: KEPT_MS, attributesMs: KEPT_MS };
 
 /** What a folder shows that no container holds. */
 export interface Index {
+  /** How long the kernel may cache that a name exists, and that it does not. */
+  readonly nameMs?: number;
+  readonly absentMs?: number;
   list(): Promise<readonly string[]>;
   /** Undefined: there is nothing of that name. */
   find(name: string): Promise<Part | undefined>;
 }
 
-/** The containers of a pool, or the pools of a system, as a folder that only leads on. */
+/** The pools of a system, the containers of a pool or the snapshots of a container, as a folder that only leads on. */
 export class IndexPart implements Part {
   /** Containers that are entered from here may be. */
   readonly isWritable: boolean;
@@ -80,10 +82,10 @@ export class IndexPart implements Part {
 
   private async lookup(request: Request): Promise<Answer> {
     const part = await this.index.find(request.name().toString());
-    if (!part) return absentReply(ABSENT_MS);
+    if (!part) return absentReply(this.index.absentMs ?? ABSENT_MS);
     const entry = await part.enter();
     request.undo = () => this.forgetNode(entry.node, 1);
-    return entryReply(entry, VALIDITY);
+    return entryReply(entry, { nameMs: this.index.nameMs ?? KEPT_MS, attributesMs: KEPT_MS });
   }
 
   private async *names(): AsyncGenerator<DirectoryName[]> {

@@ -41,6 +41,8 @@ export interface Surroundings {
   readonly losses: Losses;
   /** The root of the container that a link leads to; `parent` and `name` are where the kernel sees it. */
   enter(link: ContainerLink, parent: bigint, name: Buffer): Promise<NodeEntry>;
+  /** The directory of snapshots of the container that is this part of the mount. */
+  enterSnapshots(part: number): Promise<NodeEntry>;
   /** The kernel returns references to a node of any container. */
   forget(node: bigint, lookups: number): void;
   /** The value of an extended attribute that is about the mount; undefined when there is none of that name. */
@@ -49,8 +51,8 @@ export interface Surroundings {
 
 /** Where a container stands in the mount. */
 export interface MountPlace {
-  /** The number that a container has in the mount. */
-  readonly numberOf: (container: string) => number;
+  /** The number that a container, or one of its snapshots, has in the mount. */
+  readonly numberOf: (identity: string) => number;
   /** Stays the caller's. */
   readonly pool: Pool;
   readonly surroundings: Surroundings;

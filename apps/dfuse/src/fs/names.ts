@@ -1,5 +1,5 @@
 import { LINK_XATTR, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, decodeContainerLink, isDfsError, type ContainerLink } from '@daos/dfs';
-import { type Creation, type Entry, type NodeId } from '@daos/dfs/vfs';
+import { ROOT_ID, type Creation, type Entry, type NodeId } from '@daos/dfs/vfs';
 import { andThen } from '@daos/gurt';
 
 import { Opcode } from '../protocol/opcodes.js';
@@ -11,6 +11,7 @@ import { isEmptyDirectory, isLegacyOrphan } from './directories.js';
 import { ErrnoError } from './errno.js';
 import type { Mounted } from './mounted.js';
 import { O_EXCL, O_TRUNC } from './open_flags.js';
+import { SNAPSHOTS_NAME } from './snapshots.js';
 
 const OWNER_READS_AND_WRITES = 0o600;
 /** How often a name is tried that other clients keep creating and removing. The kernel holds the directory's lock meanwhile. */
@@ -50,11 +51,24 @@ export class NameRequests {
     const name = request.name();
     if (isLegacyOrphan(name)) throw new ErrnoError('EINVAL', `the name ${name.toString()} is reserved`);
     return andThen(mounted.vfs.lookup(mounted.id(request.node), name), (found): Reply => {
-      if (found.node === undefined) return absentReply(found.nameMs);
+      if (found.node === undefined)
+        return this.isSnapshotDirectory(request, name) ? this.enterSnapshots(request) : absentReply(found.nameMs);
       mounted.newLinks.delete(found.node);
       const link = mounted.source.followsLinks ? found.containerLink : undefined;
       return link ? this.follow(request, name, found, link) : mounted.entryReply(request, found);
     });
+  }
+
+  private isSnapshotDirectory({ node }: Request, name: Buffer): boolean {
+    return name.equals(SNAPSHOTS_NAME) && this.mounted.id(node) === ROOT_ID && this.mounted.source.snapshot === undefined;
+  }
+
+  /** The kernel must not cache the name, so that a real entry wins as soon as there is one. */
+  private async enterSnapshots(request: Request): Promise<Answer> {
+    const { surroundings, number } = this.mounted.source;
+    const entry = await surroundings.enterSnapshots(number);
+    request.undo = () => surroundings.forget(entry.node, 1);
+    return entryReply(entry, { nameMs: 0, attributesMs: 0 });
   }
 
   /** A link is an empty directory. One with entries is a copy of a mount's root that has taken the attribute along, and loses it here. */

@@ -14,7 +14,8 @@ import { Losses } from './losses.js';
 import type { Surroundings } from './mounted.js';
 import { partOf, rootOf } from './node_ids.js';
 import { OwnXattrs, type Entrance, type Notifier } from './own_xattrs.js';
-import { Volume, type Part, type VolumeOptions } from './volume.js';
+import { MODIFYING_OPCODES, snapshotIndex } from './snapshots.js';
+import { Volume, identityOf, type Part, type VolumeOptions } from './volume.js';
 
 const log = getLogger('dfuse');
 
@@ -94,6 +95,14 @@ export class Parts implements Surroundings {
     return entry;
   }
 
+  enterSnapshots(number: number): Promise<NodeEntry> {
+    const volume = this.parts.get(number);
+    if (!(volume instanceof Volume)) throw new ErrnoError('ESTALE', 'the container was closed');
+    const { pool, container } = volume.mounted.source;
+    const index = snapshotIndex(container, (epoch) => this.container(pool.uuid, container.uuid, epoch));
+    return (volume.snapshots ??= this.newIndex(index, true)).enter();
+  }
+
   forget(node: bigint, lookups: number): undefined {
     const part = this.parts.get(partOf(node));
     part?.forget(node, lookups);
@@ -133,6 +142,7 @@ export class Parts implements Surroundings {
   private answer(request: Request): Answer | Promise<Answer> {
     const part = this.parts.get(partOf(request.node));
     if (!part) throw new ErrnoError('ESTALE', `node ${request.node}`);
+    if (!part.isWritable && MODIFYING_OPCODES.has(request.opcode)) throw new ErrnoError('EROFS', 'this part of the mount is read-only');
     const handler = part.handlerOf(request.opcode);
     if (!handler) throw new ErrnoError('EOPNOTSUPP', `request ${request.opcode} for a list of containers`);
     return handler(request);
@@ -165,8 +175,9 @@ export class Parts implements Surroundings {
   private remove(part: Volume): void {
     if (this.parts.get(part.number) !== part) return;
     this.parts.delete(part.number);
+    if (part.snapshots) this.parts.delete(part.snapshots.number);
     // Its successor counts nodes and handles from the start, and those that the kernel still has must not name other files.
-    if (part.isUsed) this.numbers.delete(part.uuid);
+    if (part.isUsed) this.numbers.delete(part.identity);
     this.entrances.delete(rootOf(part.number));
     for (const key of part.keys) this.containers.delete(key);
     this.closing.set(
@@ -185,16 +196,18 @@ export class Parts implements Surroundings {
   }
 
   private container(pool: string, name: string, snapshot?: bigint | string): Promise<Volume> {
-    const key = `${pool}/${name}`;
+    const key = `${pool}/${identityOf(name, snapshot)}`;
     return remembered(this.containers, key, async () => {
       const place = { pool: await this.pool(pool), surroundings: this, numberOf: (uuid: string) => this.numberOf(uuid) };
       // what is entered from a snapshot is the present, and the kernel changes nothing in such a mount
       const readOnly = this.options.readOnly || this.options.snapshot !== undefined;
-      const opened = await Volume.open(place, name, { ...this.options, readOnly, snapshot });
+      // a link in `.snapshots` would lead to the present, and to writable files
+      const followsLinks = this.options.followsLinks && (snapshot === undefined || snapshot === this.options.snapshot);
+      const opened = await Volume.open(place, name, { ...this.options, readOnly, snapshot, followsLinks });
       // It may be open under its other name, and node IDs must stay those of one Vfs.
       const volume = this.volumes.find(({ number }) => number === opened.number) ?? opened;
       if (volume !== opened) void opened.close();
-      volume.keys.add(key).add(`${place.pool.uuid}/${volume.uuid}`);
+      volume.keys.add(key).add(`${place.pool.uuid}/${volume.identity}`);
       for (const other of volume.keys) if (other !== key) this.containers.set(other, Promise.resolve(volume));
       return this.add(volume);
     });
@@ -222,8 +235,8 @@ export class Parts implements Surroundings {
     });
   }
 
-  private newIndex(index: ConstructorParameters<typeof IndexPart>[1]): Part {
-    return this.add(new IndexPart(this.nextNumber++, index, this.options, (node, lookups) => this.forget(node, lookups)));
+  private newIndex(index: ConstructorParameters<typeof IndexPart>[1], readOnly = this.options.readOnly): Part {
+    return this.add(new IndexPart(this.nextNumber++, index, { ...this.options, readOnly }, (node, lookups) => this.forget(node, lookups)));
   }
 
   private add<T extends Part>(part: T): T {

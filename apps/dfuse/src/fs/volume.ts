@@ -55,6 +55,8 @@ export class Volume implements Part {
   readonly mounted: Mounted;
   /** What it was opened by, and what else leads to it. */
   readonly keys = new Set<string>();
+  /** Its directory `.snapshots`, once that was entered. */
+  snapshots: Part | undefined;
   private readonly handlers: ReadonlyMap<number, Handler>;
 
   private constructor(private readonly source: MountSource) {
@@ -81,7 +83,7 @@ export class Volume implements Part {
       const caching = options.caches ? await cachingFor(container) : CACHING_OFF;
       if (options.durability === 'async' && !caching.keepsData)
         log.warn(`--async has no effect on container ${name}, whose dfuse-data-cache is off`);
-      const number = place.numberOf(container.uuid);
+      const number = place.numberOf(identityOf(container.uuid, snapshot));
       return new Volume({
         ...place,
         number,
@@ -108,8 +110,8 @@ export class Volume implements Part {
     return this.source.number;
   }
 
-  get uuid(): string {
-    return this.source.container.uuid;
+  get identity(): string {
+    return identityOf(this.source.container.uuid, this.source.snapshot);
   }
 
   get isUsed(): boolean {
@@ -146,6 +148,10 @@ export class Volume implements Part {
       await close().catch((error: unknown) => log.warn(`closing a container: ${String(error)}`));
     }
   }
+}
+
+export function identityOf(container: string, snapshot: bigint | string | undefined): string {
+  return snapshot === undefined ? container : `${container}@${snapshot}`;
 }
 
 async function openContainer(pool: Pool, name: string, { readOnly, snapshot }: VolumeOptions): Promise<Container> {
