@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 
 import type { Daos } from '@daos/client';
-import { isDaosError, retrying } from '@daos/common';
+import { CONTAINER_PROPERTIES, isDaosError, retrying } from '@daos/common';
 import {
   ControlClient,
   FAULT_ROLLED_BACK,
@@ -168,6 +168,15 @@ export async function ensureContainer(agentDir: string, poolLabel: string, label
   } finally {
     await daos.close();
   }
+}
+
+/** Sets a container's `snap_schedule` unless it has that value: a change would hide the snapshots that were missed before it. */
+export async function ensureSchedule(agentDir: string, poolLabel: string, label: string, schedule: string): Promise<void> {
+  const { value } = CONTAINER_PROPERTIES.parse('snap_schedule', schedule, 'set');
+  await using daos = await reachAgent(agentDir);
+  const container = await (await daos.poolConnect(poolLabel, { mode: 'ro' })).contOpen(label, { mode: 'rw' });
+  const [present] = await container.getProps(['snap_schedule']);
+  if (present?.value !== value) await container.setProps({ snap_schedule: value });
 }
 
 /** The caller as DAOS names principals: `user@` and `group@`. */

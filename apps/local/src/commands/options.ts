@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 
+import { CONTAINER_PROPERTIES, isDaosError } from '@daos/common';
 import { readTextFile } from '@daos/control';
 import { parseSize, sizeComplaint } from '@daos/control/arguments';
 import { errorMessage, unsignedOption } from '@daos/gurt';
@@ -30,6 +31,7 @@ export interface StartFlags
     Omit<LocalGatewayOptions, 'host' | 'credentials' | 'signal'> {
   readonly size?: bigint;
   readonly insecure?: boolean;
+  readonly snapshots?: string;
   /** `HOST:PORT` */
   readonly s3?: string;
   readonly accessKey?: string;
@@ -62,6 +64,9 @@ export function startOptions(): Option[] {
     option('--port <port>', 'TCP port of the control plane; default: a free one').env(`${PREFIX}CONTROL_PORT`).argParser(unsigned),
     option('--fabric-port <port>', 'first TCP port of the engines; default: a free range').argParser(unsigned),
     option('--insecure', 'use no certificates: every account of the host can then administer the system'),
+    option('--snapshots <schedule>', 'snapshots to keep of home and of each --bucket, such as hourly=24,daily=7; or off').argParser(
+      checkSchedule,
+    ),
     ...mountOptions(),
     option('--s3 <address>', 'serve S3 at HOST:PORT, at PORT of 127.0.0.1, or at :PORT of all IPv4 addresses').argParser(parseEndpoint),
     ...gatewayOptions(),
@@ -123,6 +128,15 @@ export function parseCapacity(text: string): bigint {
   if (bytes === undefined) throw new InvalidArgumentError(sizeComplaint(text));
   if (bytes === 0n || bytes > SIZE_MAX) throw new InvalidArgumentError('the size must be larger than zero, and at most 1 PB');
   return bytes;
+}
+
+function checkSchedule(text: string): string {
+  try {
+    CONTAINER_PROPERTIES.parse('snap_schedule', text, 'set');
+    return text;
+  } catch (error) {
+    throw new InvalidArgumentError(isDaosError(error) ? error.detail : errorMessage(error));
+  }
 }
 
 function parseEndpoint(text: string): string {

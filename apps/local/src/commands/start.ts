@@ -1,6 +1,7 @@
 import { errorMessage } from '@daos/gurt';
 import { shellWord } from '@daos/gurt/internal';
 
+import { ensureSchedule } from '../administrator.js';
 import { startConsole, type LocalConsole } from '../clients/console.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '../local_system.js';
 import { LocalGateway, type LocalGatewayOptions } from '../s3.js';
@@ -33,6 +34,7 @@ export async function runStart(flags: StartFlags): Promise<void> {
     // a script that waits for "ready" and then writes to the directory must not get below the mount
     await service.mount(system, flags);
     if (flags.s3 !== undefined) await serveS3(service, system, flags.s3, { ...flags, credentials });
+    if (flags.snapshots !== undefined) await scheduleSnapshots(system, [CONTAINER_LABEL, ...(flags.bucket ?? [])], flags.snapshots);
     // The system is usable without a console.
     webConsole = await startConsole(folder, printStep).catch(
       (error: unknown) => void printStep(`WARNING: no web console: ${errorMessage(error)}`),
@@ -50,6 +52,15 @@ export async function runStart(flags: StartFlags): Promise<void> {
     ].join('\n');
   };
   await service.run(start, system).finally(() => webConsole?.close());
+}
+
+/** A container that is unclean, or another user's, must not keep the system from starting. */
+async function scheduleSnapshots({ agentDir }: LocalSystem, labels: readonly string[], schedule: string): Promise<void> {
+  for (const label of labels) {
+    await ensureSchedule(agentDir, POOL_LABEL, label, schedule).catch((error: unknown) =>
+      printStep(`WARNING: the snapshot schedule of container ${label} was not set: ${errorMessage(error)}`),
+    );
+  }
 }
 
 async function serveS3(service: Service, system: LocalSystem, endpoint: string, options: LocalGatewayOptions): Promise<void> {
