@@ -61,36 +61,3 @@ func (c *Container) Query(ctx context.Context) (ContainerInfo, error) {
 	}, c.handle)
 	return result, describe(err, "query container %q", c.name)
 }
-
-// Epoch is a point in the history of a container. It identifies a snapshot.
-type Epoch uint64
-
-// CreateSnapshot takes a snapshot, which [Container.ViewSnapshot] and [Container.MountSnapshot] read.
-func (c *Container) CreateSnapshot(ctx context.Context) (Epoch, error) {
-	result, err := call(ctx, func() (Epoch, error) {
-		var epoch C.daos_epoch_t
-		rc := C.daos_cont_create_snap(c.coh, &epoch, nil, nil)
-		return Epoch(epoch), derError(rc)
-	}, c.handle)
-	return result, describe(err, "create a snapshot of container %q", c.name)
-}
-
-// Snapshots lists the snapshots, oldest first.
-func (c *Container) Snapshots(ctx context.Context) ([]Epoch, error) {
-	epochs, err := call(ctx, func() ([]Epoch, error) {
-		return sized(64, func(buffer []Epoch) (int, error) {
-			var anchor C.daos_anchor_t
-			count := C.int(len(buffer))
-			rc := C.daos_cont_list_snap(c.coh, &count, (*C.daos_epoch_t)(&buffer[0]), nil, &anchor, nil)
-			return int(count), derError(rc)
-		})
-	}, c.handle)
-	return epochs, describe(err, "list the snapshots of container %q", c.name)
-}
-
-// DestroySnapshot destroys a snapshot.
-func (c *Container) DestroySnapshot(ctx context.Context, epoch Epoch) error {
-	only := C.daos_epoch_range_t{epr_lo: C.daos_epoch_t(epoch), epr_hi: C.daos_epoch_t(epoch)}
-	err := do(ctx, func() error { return derError(C.daos_cont_destroy_snap(c.coh, only, nil)) }, c.handle)
-	return describe(err, "destroy snapshot %#x of container %q", epoch, c.name)
-}

@@ -76,6 +76,13 @@ func TestSnapshotKeepsStoresAndFiles(t *testing.T) {
 	want(t, string(must(old.ReadFile("file"))), "old")
 	check(old.Close())
 
+	named := must(c.CreateNamedSnapshot(background, "monday"))
+	want(t, must(c.FindSnapshot(background, "monday")), named)
+	want(t, must(c.NamedSnapshots(background))[0], daos.Snapshot{Epoch: epoch})
+	wantError(t, errorOf(c.CreateNamedSnapshot(background, "monday")), fs.ErrExist)
+	wantError(t, errorOf(c.FindSnapshot(background, "")), fs.ErrNotExist)
+	check(c.DestroySnapshot(background, named))
+
 	check(c.DestroySnapshot(background, epoch))
 	wantError(t, c.ViewSnapshot(background, epoch, read), fs.ErrNotExist)
 	wantError(t, errorOf(c.MountSnapshot(background, epoch)), fs.ErrNotExist)

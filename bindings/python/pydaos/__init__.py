@@ -6,6 +6,7 @@
 from typing import TYPE_CHECKING
 
 from ._native.errors import DaosErrorCode, PyDError
+from ._native.snapshots import create_snapshot, destroy_snapshot, list_snapshots
 from ._native.values import ObjClassID
 from ._objects.checker import check
 from ._objects.container import DCont, DObjNotFound, InvalidModeError
@@ -23,6 +24,9 @@ __all__ = [
     "PyDError",
     "Transaction",
     "check",
+    "create_snapshot",
+    "destroy_snapshot",
+    "list_snapshots",
 ]
 
 if TYPE_CHECKING:

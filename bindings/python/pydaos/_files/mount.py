@@ -15,6 +15,7 @@ from .._native import abi
 from .._native.container import Container
 from .._native.errors import PyDError, as_os_error, check_errno
 from .._native.library import Handle, lib, process
+from .._native.snapshots import find_snapshot
 from .._native.values import c_string
 from .entry import Entry
 
@@ -41,7 +42,7 @@ class _Connection(NamedTuple):
 class Mount:
     """Connects at first use, and again in a forked child, in an unpickled copy, and after the bridge or the handle was lost.
 
-    Unless it is `read_only`, it is writable if the container's ACL allows that.
+    Unless it is `read_only`, it is writable if the container's ACL allows that. `CONTAINER@NAME` is a snapshot.
     """
 
     def __init__(self, pool: str, cont: str, read_only: bool = False) -> None:
@@ -152,16 +153,22 @@ class Mount:
         return Entry(mount, value, self.url(path))
 
     def _mount(self) -> _Connection:
+        cont, at, snapshot = self._cont.partition("@")
         try:
-            container = self._open_container()
+            container = Container(self._pool, cont, abi.DAOS_COO_RO) if at else self._open_container()
+            epoch = find_snapshot(container, snapshot) if at else 0
         except PyDError as error:
             raise as_os_error(error) from None
         if container.layout != abi.DAOS_PROP_CO_LAYOUT_POSIX:
             container.close()
             raise OSError(errno.ENOTDIR, f"the type of container {container.name} is not POSIX, so it holds no files")
         value, flags = c_uint64(), os.O_RDWR if container.is_writable else os.O_RDONLY
-        check_errno(lib.dfs_mount(container.pool_handle, container.handle, flags, byref(value)), self.url("/"))
-        return _Connection(Handle(value, lib.dfs_umount, container.handle), container.uuid, container.handle)
+        opened = (container.pool_handle, container.handle, flags)
+        rc = lib.dfs_mount_snap(*opened, epoch, None, byref(value)) if at else lib.dfs_mount(*opened, byref(value))
+        check_errno(rc, self.url("/"))
+        # A file in a snapshot is not the present file, and can be copied over it.
+        identity = uuid.uuid5(container.uuid, str(epoch)) if at else container.uuid
+        return _Connection(Handle(value, lib.dfs_umount, container.handle), identity, container.handle)
 
     def _open_container(self) -> Container:
         if not self._read_only:

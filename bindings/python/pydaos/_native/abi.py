@@ -31,6 +31,7 @@ DAOS_ANCHOR_TYPE_EOF = 3
 DAOS_EQ_WAIT = -1
 DAOS_SNAP_OPT_CR = 1
 DAOS_SNAP_OPT_OIT = 2
+DAOS_SNAPSHOT_MAX_LEN = 128
 DAOS_PROP_CO_LAYOUT_TYPE = 4098
 DAOS_PROP_CO_ROOTS = 4113
 DAOS_PROP_CO_LAYOUT_POSIX = 1
@@ -151,11 +152,13 @@ PARAMETERS: dict[str, tuple[Any, ...]] = {
     "daos_cont_query": (_HANDLE, _POINTER, _POINTER, _POINTER),
     "daos_cont_alloc_oids": (_HANDLE, c_uint64, _POINTER, _POINTER),
     "daos_cont_create_snap_opt": (_HANDLE, _POINTER, _TEXT, c_int, _POINTER),
+    "daos_cont_list_snap": (_HANDLE, _POINTER, _POINTER, _POINTER, _POINTER, _POINTER),
     "daos_cont_destroy_snap": (_HANDLE, daos_epoch_range_t, _POINTER),
     "daos_oit_open": (_HANDLE, c_uint64, _POINTER, _POINTER),
     "daos_oit_list": (_HANDLE, _POINTER, _POINTER, _POINTER, _POINTER),
     "daos_oit_close": (_HANDLE, _POINTER),
     "daos_tx_open": (_HANDLE, _POINTER, c_uint64, _POINTER),
+    "daos_tx_open_snap": (_HANDLE, c_uint64, _POINTER, _POINTER),
     "daos_tx_commit": (_HANDLE, _POINTER),
     "daos_tx_restart": (_HANDLE, _POINTER),
     "daos_tx_close": (_HANDLE, _POINTER),
@@ -179,6 +182,7 @@ PARAMETERS: dict[str, tuple[Any, ...]] = {
     "daos_array_get_size": (_HANDLE, _HANDLE, _POINTER, _POINTER),
     "daos_array_set_size": (_HANDLE, _HANDLE, c_uint64, _POINTER),
     "dfs_mount": (_HANDLE, _HANDLE, c_int, _POINTER),
+    "dfs_mount_snap": (_HANDLE, _HANDLE, c_int, c_uint64, _TEXT, _POINTER),
     "dfs_umount": (_HANDLE,),
     "dfs_lookup": (_HANDLE, _TEXT, c_int, _POINTER, _POINTER, _POINTER),
     "dfs_release": (_HANDLE,),

@@ -115,6 +115,10 @@ class DCont:
         """Begin a transaction, for a `with` block. A conflict raises PyDError with DER_TX_RESTART; `run_transaction` retries instead."""
         return Transaction(self._container, read_only)
 
+    def snapshot(self, name: str) -> Transaction:
+        """Begin a transaction that reads the snapshot of this name, for a `with` block. DER_NONEXIST if there is none."""
+        return Transaction(self._container, True, name)
+
     def run_transaction(self, body: Callable[[Transaction], _Result], *, timeout: float = _TRANSACTION_TIMEOUT_S) -> _Result:
         """Call `body` in a transaction, commit, and return its result.
 

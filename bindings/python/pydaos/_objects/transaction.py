@@ -10,6 +10,7 @@ from .._native import abi
 from .._native.container import Container
 from .._native.errors import PyDError, check
 from .._native.library import Handle, blocking, lib
+from .._native.snapshots import find_snapshot
 
 _Result = TypeVar("_Result")
 
@@ -21,12 +22,17 @@ class Transaction:
     A `with` block commits at its end, or aborts if it raises.
     """
 
-    def __init__(self, container: Container, read_only: bool) -> None:
+    def __init__(self, container: Container, read_only: bool, snapshot: str | None = None) -> None:
         self._subject = f"a transaction in container {container.name}"
         value, flags = c_uint64(), abi.DAOS_TF_RDONLY if read_only else 0
-        check(lib.daos_tx_open(container.handle, byref(value), flags, None), f"cannot begin {self._subject}")
+        if snapshot is None:
+            rc = lib.daos_tx_open(container.handle, byref(value), flags, None)
+        else:
+            rc = lib.daos_tx_open_snap(container.handle, find_snapshot(container, snapshot), byref(value), None)
+        check(rc, f"cannot begin {self._subject}")
         self.handle = Handle(value, blocking(lib.daos_tx_close), container.handle)
-        self._has_ended = False
+        # A snapshot has nothing to commit.
+        self._has_ended = snapshot is not None
 
     def commit(self) -> None:
         """Apply all writes. PyDError with DER_TX_RESTART means that another client was faster, and that nothing was written."""
