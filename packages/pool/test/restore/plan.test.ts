@@ -7,7 +7,15 @@ import { StorageHistory } from '@daos/rdb';
 
 import { Divergence } from '../../src/ds/restore/divergence.js';
 import { ImageRecord, placementOf } from '../../src/ds/restore/image_record.js';
-import { keptReplica, mapOf, needsAcceptance, planRestore, tornContainers, type Survey } from '../../src/ds/restore/plan.js';
+import {
+  keptReplica,
+  mapOf,
+  needsAcceptance,
+  planRestore,
+  suspectedRanks,
+  tornContainers,
+  type Survey,
+} from '../../src/ds/restore/plan.js';
 import { PlanFile } from '../../src/ds/restore/plan_file.js';
 import type { RankImage } from '../../src/restore_rpc.js';
 
@@ -84,6 +92,13 @@ describe('the plan of a restore', () => {
     expect([close, forced, { ...surveyOf([current(9), current(9)]), force: true }].map(needsAcceptance)).toEqual([false, true, false]);
     expect(momentsOf(forced)).toEqual([EPOCH_MAX, EPOCH_MAX, EPOCH_MAX]);
     expect([torn(forced, 50), torn(forced, 102)]).toEqual([[], [0, 1]]);
+  });
+
+  it('if forced, does not take a rank that is being refilled for the newest', () => {
+    const map = poolMapUpdate(REBUILT, MapOp.REINT, [2]).map;
+    const images = [101, 102].map((seconds) => current(300, { ...knowing(map), startedFrom: at(seconds) }));
+    const survey = { ...surveyOf([...images, current(0, { ...knowing(map), isFilling: true })], map), force: true };
+    expect([...suspectedRanks(survey).keys()]).toEqual([0]);
   });
 
   it('excludes an absent rank', () => {

@@ -45,8 +45,10 @@ export function takesPart(map: PoolMap, rank: number): boolean {
 
 /** In a forced survey, the ranks that may lack modifications from an epoch on, although no mark shows it: all but the newest. */
 export function suspectedRanks({ map, images, force }: Survey): Map<number, Epoch> {
-  const starts = [...images].flatMap(([rank, { startedFrom }]) => (force && takesPart(map, rank) ? [[rank, startedFrom] as const] : []));
-  const older = starts.sort(([, a], [, b]) => Number(b - a)).slice(1);
+  const ranks = [...images].filter(([rank]) => force && takesPart(map, rank)).sort(([, a], [, b]) => Number(b.startedFrom - a.startedFrom));
+  // A rank that has detected its rollback may already have been emptied, which makes it look new.
+  const newest = ranks.find(([rank, { isRolledBack }]) => isInService(map, rank) && !isRolledBack) ?? ranks[0];
+  const older = ranks.filter((one) => one !== newest).map(([rank, { startedFrom }]) => [rank, startedFrom] as const);
   return new Map(older.filter(([, startedFrom]) => startedFrom < EPOCH_MAX));
 }
 
