@@ -20,6 +20,8 @@ import { SpaceGrants } from './space_grants.js';
 const ACTIVE_MS = 10_000;
 /** Servers that have no sessions are asked again after this long: they may have been upgraded. */
 const UNSUPPORTED_MS = 60_000;
+/** No lease is granted during a rollback or restore, so after such a refusal nobody should wait for one this long. */
+const WITHHELD_MS = 100;
 
 /** A shard of an object. */
 export interface LeasePlace {
@@ -113,6 +115,7 @@ export class LeaseSession {
   private ticks = 0;
   private usedMs = -Infinity;
   private unsupportedUntilMs = 0;
+  private withheldUntilMs = -Infinity;
   private mapVersion: number;
   private handle: Uuid | undefined;
   private ownLo: bigint | undefined;
@@ -149,6 +152,7 @@ export class LeaseSession {
 
   /** False while requests for leases are likely to fail. */
   get isHealthy(): boolean {
+    if (this.clock.monotonicMs() < this.withheldUntilMs) return false;
     return this.isSupported && ![...this.links.values()].some(({ isFailing }) => isFailing);
   }
 
@@ -357,6 +361,7 @@ export class LeaseSession {
         ? []
         : await this.transport.acquire(target, { instance: link?.instance ?? 0n, level, objects }, insists).catch((error: unknown) => {
             if (isDaosError(error, 'UNREG')) this.unsupportedUntilMs = this.clock.monotonicMs() + UNSUPPORTED_MS;
+            if (isDaosError(error, 'BUSY')) this.withheldUntilMs = this.clock.monotonicMs() + WITHHELD_MS;
             return [];
           });
       batch.forEach(({ request, place }, i) => request.answered(place, link, replies[i]));

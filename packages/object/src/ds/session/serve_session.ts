@@ -1,5 +1,6 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError, IodType, QueryFlag, isDaosError, type Uuid } from '@daos/common';
+import { rewriteRefusal } from '@daos/container/internal';
 
 import { encodeChunk, isBounded } from '../../bound.js';
 import {
@@ -48,7 +49,7 @@ export async function serveAcquire(
   if (objects.some(({ dkey }) => dkey?.length === 0)) throw new DaosError('INVAL', 'empty dkey');
   const admitted = await target.admitChecks(head);
   if (input.level === LeaseLevel.EXCLUSIVE) requireWritable(admitted);
-  if (admitted.handle.frozenBy) return { output: { objects: objects.map(() => ({ level: LeaseLevel.NONE })), ...answerOf(admitted, 0n) } };
+  if (admitted.handle.frozenBy) throw rewriteRefusal(head.container, admitted.handle.frozenBy);
   const parts = objects.map((object) => objectOf(object, head));
   const sessions = target.sessions.find(head.container);
   const session = sessions?.table.find(head, input.instance);
