@@ -35,7 +35,7 @@ describe('a staged table', () => {
     expect(base.rowsRead).toBeLessThanOrEqual(4 * length);
   });
 
-  it.each(seedsOf('staged', 2))('returns the ranges of a table that has its changes: DAOS_SEED=%d', (seed) => {
+  it.each(seedsOf('staged_table', 2))('returns the ranges of a table that has its changes: DAOS_SEED=%d', (seed) => {
     const random = seededRandom(seed);
     const base = filled(12);
     const staged = new StagedTable(base);
