@@ -15,7 +15,7 @@ const RPC = halves('rpc');
 const DC = [...L2, 'placement', ...RPC, ...halves('dc')];
 const DS_INTERNAL = ['pool', 'container', 'dtx', 'object'].map((service) => `${service}/internal`);
 const DS = [...L4, ...RPC, ...halves('dc'), ...halves('ds'), ...DS_INTERNAL];
-const CLIENT = [...DC, 'client', 'dfs', 'control', 's3'];
+const CLIENT = [...DC, 'client', 'dfs', 'control', 's3', 'archive'];
 
 /** Folder -> names after `@daos/` that its sources may import. Only tests, which this does not bind, import `simulation`. */
 export const MAY_IMPORT = {
@@ -44,6 +44,7 @@ export const MAY_IMPORT = {
   'packages/dfs': [...L2, 'client'],
   'packages/s3': ['gurt', 'common', 'native', 'client', 'dfs'],
   'packages/control': L2,
+  'packages/archive': ['gurt', 'common', 'cart', 'client', 'dfs', 'control', 's3'],
   'apps/agent': [...DC, 'client', 'control'],
   'apps/console': ['gurt', 'proto', 'control'],
   'apps/dmg': [...CLIENT, 'console-app'],
@@ -52,7 +53,7 @@ export const MAY_IMPORT = {
   'apps/cart': [...L1, 'cart', 'client', 'control'],
   'apps/dfuse': ['gurt', 'common', 'native', 'client', 'dfs'],
   'apps/s3': ['gurt', 'common', 'client', 'control', 's3'],
-  'apps/csi': [...L1, 'client', 'dfs', 'control', 'daos-app'],
+  'apps/csi': [...L1, 'client', 'dfs', 'control', 'archive'],
   'apps/ddb': ['gurt', 'common', 'native', 'vea', 'bio', 'vos', 'rdb'],
   'apps/local': [...CLIENT, 'console-app'],
   'apps/metrics': ['gurt', 'common', 'drpc'],
@@ -70,6 +71,7 @@ export const IMPORTABLE = [
   'dfs',
   'control',
   's3',
+  'archive',
   'simulation',
 ];
 

@@ -176,7 +176,10 @@ describe('with two systems', () => {
     });
 
     it('from an archive of version 1 has its files, keys and times', async () => {
-      await done(small, `container restore tank --take-ownership --file ${join(WORKSPACE, 'apps/daos/test/frozen/version1.daosarc')}`);
+      await done(
+        small,
+        `container restore tank --take-ownership --file ${join(WORKSPACE, 'packages/archive/test/frozen/version1.daosarc')}`,
+      );
       await using(small, 'frozen', async (container) => {
         const dfs = await dfsMount(container);
         expect(await dfs.readFile('/dir/link', 'utf8')).toBe('hello');

@@ -38,8 +38,8 @@ async function dumpValue(object: DaosObject, dkey: Uint8Array, akey: Uint8Array)
 }
 
 /** One sorted line per path, with what stat shows and a digest of the content. */
-export async function dumpFiles(container: Container): Promise<string[]> {
-  const dfs = await dfsMount(container, { mode: 'ro' });
+export async function dumpFiles(container: Container, snapshot?: string): Promise<string[]> {
+  const dfs = await dfsMount(container, { mode: 'ro', ...(snapshot && { snapshot }) });
   const lines = await dumpTree(dfs, '/');
   await dfs.umount();
   return lines.sort();
@@ -48,7 +48,9 @@ export async function dumpFiles(container: Container): Promise<string[]> {
 async function dumpTree(dfs: Dfs, path: string): Promise<string[]> {
   const stat = await dfs.lstat(path);
   const content = stat.isFile() ? digest(await dfs.readFile(path)) : stat.isSymbolicLink() ? await dfs.readlink(path) : '';
-  const lines = [[path, stat.mode, stat.uid, stat.gid, stat.nlink, stat.size, stat.mtimeNs, stat.ctimeNs, content].join(' ')];
+  const names = stat.isFile() ? (await dfs.listxattr(path)).sort() : [];
+  const xattrs = await Promise.all(names.map(async (name) => `${name}=${hex(await dfs.getxattr(path, name))}`));
+  const lines = [[path, stat.mode, stat.uid, stat.gid, stat.nlink, stat.size, stat.mtimeNs, stat.ctimeNs, content, ...xattrs].join(' ')];
   if (!stat.isDirectory()) return lines;
   for await (const { name } of dfs.readdir(path)) lines.push(...(await dumpTree(dfs, `${path === '/' ? '' : path}/${name}`)));
   return lines;

@@ -1,3 +1,4 @@
+import { Upkeep, errorMessage, getLogger } from '@daos/gurt';
 import { writeFile } from 'node:fs/promises';
 import { setTimeout } from 'node:timers/promises';
 
@@ -13,6 +14,7 @@ import { MounterService } from '@daos/proto/csi/mounter';
 import type { Server } from '@grpc/grpc-js';
 import { Command, InvalidArgumentError } from 'commander';
 
+import { Copies } from './controller/copy/copies.js';
 import { controllerMethods } from './controller/service.js';
 import { System } from './controller/system.js';
 import { Mounter } from './node/mounter.js';
@@ -24,6 +26,7 @@ import { addService, listen } from './server.js';
 const DRIVER_NAME = 'csi.daos.io';
 /** After SIGTERM, for calls and then for closing. All calls can be repeated after a crash, so none has to finish. */
 const DRAIN_MS = 10_000;
+const SWEEP_MS = 300_000;
 
 interface PluginFlags {
   readonly endpoint: string;
@@ -62,7 +65,14 @@ export function csiProgram(): Command {
 
 async function runController(flags: PluginFlags & { readonly sysName?: string }): Promise<void> {
   const system = new System(flags.sysName);
-  await servePlugin(flags, (server) => addService(server, ControllerService, controllerMethods(system)));
+  const copies = new Copies(system);
+  const onFailure = (error: unknown): void => getLogger('misc').warn(`cannot look for interrupted copies: ${errorMessage(error)}`);
+  // It is never done: the handles of a crashed controller may be evicted later.
+  const sweeps = new Upkeep(() => copies.sweep().then(() => false), { retryMs: SWEEP_MS, onFailure });
+  sweeps.start();
+  await servePlugin(flags, (server) => addService(server, ControllerService, controllerMethods(system, copies))).finally(
+    () => void sweeps.stop(),
+  );
   await Promise.race([system.close().catch(() => undefined), setTimeout(DRAIN_MS)]);
 }
 

@@ -14,14 +14,14 @@ export type Methods<Service> = {
     requestDeserialize(bytes: Buffer): infer Request;
     responseSerialize(value: infer Response): Buffer;
   }
-    ? (request: Request) => Response | Promise<Response>
+    ? (request: Request, call?: { readonly cancelled: boolean }) => Response | Promise<Response>
     : never;
 };
 
 export function addService<Service extends ServiceDefinition>(server: Server, service: Service, methods: Methods<Service>): void {
-  const handlers = Object.entries(methods as Record<string, (request: unknown) => unknown>).map(([name, method]) => {
-    const handler: handleUnaryCall<unknown, unknown> = ({ request }, reply) => {
-      (async () => method(request))().then(
+  const handlers = Object.entries(methods as Record<string, (request: unknown, call: unknown) => unknown>).map(([name, method]) => {
+    const handler: handleUnaryCall<unknown, unknown> = (call, reply) => {
+      (async () => method(call.request, call))().then(
         (response) => reply(null, response),
         (error: unknown) => {
           log.warn(`${name}: ${errorMessage(error)}`);

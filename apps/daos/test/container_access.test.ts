@@ -60,7 +60,10 @@ describe('daos container snapshots', () => {
     ],
     [['rollback', 'dp', 'f1', '--snap', 's2'], 'snapshot "s2" not found'],
     [['rollback', 'dp', 'f1'], 'must specify one of snapshot name or epoch'],
-    [['rollback', 'dp', 'f1', '--epc', '1'], 'failed to roll back container f1: DER_NOSYS(-1010): Function not implemented'],
+    [
+      ['rollback', 'dp', 'f1', '--epc', '1'],
+      'no snapshot 0x1 (see: daos container list-snap dp f1): DER_NONEXIST(-1005): The specified entity does not exist',
+    ],
   ])('refuses %j', async (argv, message) => {
     expectFailure(await daos(withSnapshots(), 'container', ...argv), message);
   });

@@ -52,6 +52,7 @@ export const RULES = {
     ],
   },
   upgrade: { prefixes: ['tests/upgrade'] },
+  history: { prefixes: ['tests/history/'] },
   checker: { prefixes: ['tests/failures/checker', 'tests/backup'] },
   chaos: { prefixes: ['tests/failures/chaos/', 'tests/failures/network/', 'tests/failures/killed_at_random'] },
   manual: { prefixes: ['tests/docs/', 'tests/bad_input', 'tests/diagnostics'] },

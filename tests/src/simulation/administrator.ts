@@ -75,6 +75,10 @@ export class Administrator {
   }
 
   /** A faulty device stays so until an administrator returns it to service. */
+  async returnDevices(): Promise<void> {
+    for (const rank of this.suspectDisks) await this.returnDevice(rank);
+  }
+
   private async returnDevice(rank: number): Promise<void> {
     const { control } = this.cluster;
     const { devices } = await control.call(rank, MgmtMethod.SMD_LIST_DEVS, [SmdDevReq, {}], SmdDevResp);
@@ -130,13 +134,15 @@ export class Administrator {
 
   private async problems(): Promise<string[]> {
     const { control, servers } = this.cluster;
-    for (const rank of this.suspectDisks) await this.returnDevice(rank);
+    await this.returnDevices();
     const hadCommands = this.pendingCommands > 0;
     const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
     await this.interruptRebuild(rebuild?.state === PoolRebuildStatus_State.BUSY);
     for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
     const isExpected = (text: string): boolean =>
       text.startsWith('warning') ||
+      // Its workload abandons some rewrites on purpose.
+      text.startsWith('container rewritten is read-only') ||
       (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST)) ||
       (this.isRestored && text.includes(IS_LOST));
     return [

@@ -4,7 +4,7 @@ import { InvariantError, type SimThread } from '@daos/simulation';
 
 import type { Cluster, Host } from './cluster.js';
 import { CLIENTS, VISITOR } from './faults.js';
-import type { Settings, Theme, WorkloadName } from './settings.js';
+import type { Theme, WorkloadName } from './settings.js';
 import { Attributes } from './workloads/attributes.js';
 import { Counter } from './workloads/counter.js';
 import { Files } from './workloads/files.js';
@@ -15,6 +15,7 @@ import { Locks } from './workloads/locks.js';
 import { Overtaking } from './workloads/overtaking.js';
 import { Pairs } from './workloads/pairs.js';
 import { PrivateObjects } from './workloads/private_objects.js';
+import { Rewrites } from './workloads/rewrites.js';
 import { pick, type Client, type Step, type Workload } from './workloads/workload.js';
 
 /** Operations cost most of the CPU time, so they are sparse except when a fault begins or ends, and ever sparser while it lasts. */
@@ -32,6 +33,7 @@ const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
 const EXCUSED =
   /did not succeed within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD|CANCELED)\b|^DfsError: (EIO|ETIMEDOUT)/;
 const NO_SPACE = /DER_NOSPACE\b|^DfsError: ENOSPC/;
+const FAULTY_DEVICE = /DER_NVME_IO\b.*: device \S+ is FAULTY/;
 const EXCUSED_BY_THEME: Partial<Record<Theme, RegExp>> = {
   ioErrors: /DER_NVME_IO\b/,
   deadDisk: /DER_NVME_IO\b/,
@@ -70,6 +72,7 @@ export class Clients {
       pairs: settings.isMixed ? [new Pairs('plain', 'SX')] : [],
     };
     this.workloads = [...settings.workloads.flatMap((name) => choices[name]), ...(settings.theme === 'fullPool' ? [this.filler] : [])];
+    if (settings.hasRewrites) this.workloads.push(new Rewrites('rewritten'));
   }
 
   /** Creates the containers. The load then runs until `stop`. */
@@ -192,7 +195,7 @@ export class Clients {
       return true;
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      if (!isExplained(String(error), this.cluster.settings))
+      if (!isExplained(String(error), this.cluster))
         throw new InvariantError(`no fault explains this error of ${name}: ${(error as Error).stack}`);
       this.counts.failed++;
       const line = `${name} ${String(error)}`;
@@ -207,11 +210,14 @@ export class Clients {
     this.probe = await (await open('objects')).kvCreate({ class: 'RP_2GX' });
     await thread.require<{ dfsContCreate: typeof dfsContCreate }>('@daos/dfs').dfsContCreate(pool, { label: 'files', props: REDUNDANT });
     if (this.cluster.settings.theme === 'fullPool') await pool.contCreate({ label: 'filler', props: REDUNDANT });
+    if (this.cluster.settings.hasRewrites) await pool.contCreate({ label: 'rewritten', props: REDUNDANT });
     if (this.cluster.settings.isMixed) await pool.contCreate({ label: 'plain', props: { rd_fac: '0' } });
   }
 }
 
-export function isExplained(error: string, { isMixed, theme, fullDisks }: Settings): boolean {
+export function isExplained(error: string, { settings, mayHaveFaultyDevice }: Cluster): boolean {
+  const { isMixed, theme, fullDisks } = settings;
+  if (mayHaveFaultyDevice && FAULTY_DEVICE.test(error)) return true;
   if (fullDisks && NO_SPACE.test(error)) return true;
   return EXCUSED.test(error) || (isMixed && error.endsWith(WRITERS_LOST)) || (theme && EXCUSED_BY_THEME[theme]?.test(error)) === true;
 }

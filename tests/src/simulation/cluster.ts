@@ -25,6 +25,8 @@ export class Cluster {
   readonly control: ControlPlane;
   readonly internet: SimInternet;
   readonly servers: readonly Host[];
+  /** A fault has been scheduled that can make one faulty. */
+  mayHaveFaultyDevice = false;
   private readonly engines = new Map<Host, { readonly engine: RunningEngine; readonly thread: SimThread }>();
 
   constructor(

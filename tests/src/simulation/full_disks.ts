@@ -43,6 +43,7 @@ export class FullDisks {
   private async problems(newcomers: Newcomers): Promise<string[]> {
     const { control, servers, settings } = this.cluster;
     if (control.readyRanks().length < servers.length) return ['an engine has not joined'];
+    await this.admin.returnDevices();
     const { version, disabledRanks } = await this.admin.query();
     const behind = servers
       .slice(0, settings.ranks)

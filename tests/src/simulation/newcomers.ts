@@ -54,7 +54,7 @@ export class Newcomers {
       const struck = faults.filter(({ at }) => beginMs + at <= simulation.nowMs);
       const failed = new Set(struck.flatMap((fault) => failedServersOf(fault, settings)));
       const text = `a new program has failed beside ${failed.size} failures, with ${tolerated} tolerated: ${String(error)}`;
-      if (failed.size <= tolerated || !isExplained(String(error), settings)) throw new InvariantError(text);
+      if (failed.size <= tolerated || !isExplained(String(error), this.cluster)) throw new InvariantError(text);
       this.cluster.log(text);
     };
     const startAt = async (ms: number): Promise<void> => {

@@ -13,6 +13,7 @@ const BASE_URL = 'file:///daos/';
 const LIBRARIES = [
   'common',
   'client',
+  'client/internal',
   'dfs',
   'dfs/keyspace',
   'dfs/vfs',

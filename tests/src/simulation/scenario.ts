@@ -74,6 +74,7 @@ async function run(cluster: Cluster): Promise<Clients> {
       simulation.after(fault.at, () => cluster.log(`FAULT ${fault.kind} ${JSON.stringify(fault.args)}`));
       const atRisk = hostAtRiskOf(fault);
       if (atRisk) admin.suspectDisks.add(simulation.processNamed(atRisk).id);
+      cluster.mayHaveFaultyDevice ||= atRisk !== undefined;
       if (mustBeMasked(fault, faults, settings)) simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2));
       for (const ms of [fault.at, endOf(fault)]) clients.burstAt(simulation.nowMs + ms);
     }

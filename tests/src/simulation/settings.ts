@@ -5,6 +5,8 @@ const MIB = 1024 * 1024;
 const THEMES = { ioErrors: 0.12, deadDisk: 0.08, fullPool: 0.12, minutes: 0.01, hours: 0.002 };
 /** Quick to fill. */
 const SMALL_DATA_BYTES = 4 * MIB;
+/** Lower seeds are saved for the faults that they find, and have to keep their schedules. */
+const REWRITES_FROM_SEED = 884_000;
 
 const WORKLOADS = ['lists', 'privateObjects', 'files', 'counter', 'attributes', 'overtaking', 'plainLists', 'pairs', 'growth'] as const;
 
@@ -38,6 +40,8 @@ export interface Settings {
   readonly hangs: boolean;
   /** Whether programs start during the faults. */
   readonly hasNewcomers: boolean;
+  /** Whether a further container is rewritten, as by rollbacks. */
+  readonly hasRewrites: boolean;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -85,12 +89,13 @@ function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuil
   };
 }
 
-function additionsOf(seed: number, ranks: number): Pick<Settings, 'fullDisks' | 'hangs' | 'hasNewcomers'> {
+function additionsOf(seed: number, ranks: number): Pick<Settings, 'fullDisks' | 'hangs' | 'hasNewcomers' | 'hasRewrites'> {
   const random = seededRandom(seed ^ 0x70d0);
   const fullDisks = (['one', 'all'] as const)[random.below(12)];
   // only five ranks can tolerate two failures
   const hangs = random.below(ranks === 5 ? 5 : 40) === 0;
-  return { fullDisks, hangs, hasNewcomers: fullDisks !== undefined || hangs || random.below(2) === 0 };
+  const hasNewcomers = fullDisks !== undefined || hangs || random.below(2) === 0;
+  return { fullDisks, hangs, hasNewcomers, hasRewrites: seed >= REWRITES_FROM_SEED && seed % 4 === 0 };
 }
 
 export function serverNames({ ranks, hasSpare }: Settings): string[] {

@@ -244,6 +244,55 @@ describeAsRoot('daos_csi', () => {
     expect([(await labels()).sort(), await container.snapshots()]).toEqual([['csi.clone', 'csi.source'], []]);
   });
 
+  it('cleans up after a clone that a crash has interrupted and nobody repeats', async () => {
+    const volumeId = await create('source');
+    const source = await mount(volumeId);
+    for (let n = 0; n < 32; n++) await writeFile(join(source, `${n}`), DATA);
+    const attempt = create('clone', fromVolume(volumeId)).catch(String);
+    await until(async () => (await labels()).some((label) => label?.startsWith('incomplete.')), 0);
+    await stop('controller', 'SIGKILL');
+    await attempt;
+    await until(async () => (await pool.contFilter()).every(({ label, handleCount }) => label === 'csi.source' || handleCount === 0));
+    await start('controller');
+    await until(async () => (await pool.listAttrs()).length === 0);
+    await using container = await pool.contOpen('csi.source');
+    expect([await labels(), await container.snapshots()]).toEqual([['csi.source'], []]);
+  });
+
+  it('refuses volumes that could not be used, and gives a copy the access of a new volume', async () => {
+    await expect(create('wide', { parameters: { pool: 'tank', fileClass: 'EC_4P2GX' } })).rejects.toThrow(/^INVALID_ARGUMENT.*fileClass/);
+    const volumeId = await create('source');
+    await writeFile(join(await mount(volumeId), 'file'), Buffer.concat([DATA, DATA, DATA]), { flush: true });
+    await using source = await pool.contOpen('csi.source', { mode: 'rw' });
+    const access = await source.getAcl();
+    await source.setProps({ group: 'others@', acl: ['A::OWNER@:rwdtTaAo'] });
+    await source.createSnapshot({ name: 'own' });
+    for (const from of [fromVolume(volumeId), fromSnapshot(`${volumeId}@own`)]) {
+      await expect(create('small', { ...from, capacityRange: size(2n * MIB) })).rejects.toThrow('OUT_OF_RANGE');
+    }
+    expect(await labels()).toEqual(['csi.source']);
+    await create('copy', fromVolume(volumeId));
+    await using copy = await pool.contOpen('csi.copy');
+    expect(await copy.getAcl()).toEqual(access);
+  });
+
+  it('shares one mount among pods with different options, each of which sees the snapshots', async () => {
+    const volumeId = await create('shared');
+    const reader = await mount(volumeId, { volumeCapability: capability(Mode.MULTI_NODE_READER_ONLY) });
+    const writer = await mount(volumeId, { volumeCapability: capability(undefined, 'noatime,noexec') });
+    await writeFile(join(writer, 'file'), 'monday', { flush: true });
+    await expect(writeFile(join(reader, 'file'), '')).rejects.toThrow('EROFS');
+    expect(
+      readFileSync('/proc/self/mountinfo', 'utf8')
+        .split('\n')
+        .filter((line) => /pod.*noexec/.test(line)),
+    ).toHaveLength(1);
+    const snapshotId = await snapshot(volumeId, 'monday');
+    expect(await readFile(join(reader, '.snapshots/csi.monday/file'), 'utf8')).toBe('monday');
+    await expect(mount(volumeId, { volumeCapability: capability(undefined, 'snap=csi.monday') })).rejects.toThrow('ALREADY_EXISTS');
+    await controller(Controller.deleteSnapshot, { snapshotId });
+  });
+
   it('repeats each call to the same end after a crash at a random moment', async () => {
     const random = seededRandom(1);
     const crashing = async <T>(call: () => Promise<T>): Promise<T> => {

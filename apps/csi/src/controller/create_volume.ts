@@ -1,21 +1,26 @@
 import { isDeepStrictEqual } from 'node:util';
 
+import { incompleteLabel } from '@daos/archive/internal';
 import type { Container, Pool } from '@daos/client';
-import { isDaosError, type Epoch, type Uuid } from '@daos/common';
-import { exportContainer, importContainer, incompleteLabel } from '@daos/daos-app/archive';
+import { ObjectType, type Uuid } from '@daos/common';
 import { dfsContCreate, dfsMount, type DfsFormat } from '@daos/dfs';
-import { getLogger } from '@daos/gurt';
+import { errorMessage } from '@daos/gurt';
 import type { CapacityRange } from '@daos/proto/csi/csi';
 
 import { ownName, volumeUuid, type SnapshotId, type VolumeId } from '../ids.js';
 import { CsiError, unlessMissing } from '../status.js';
+import type { Copies } from './copy/copies.js';
 import { isInRange, limitsFor, quotaFor } from './parameters.js';
 import type { System } from './system.js';
-import { RECORD_ATTRIBUTE, deletedLabel, openOwn, openVolume, quotaOf, readRecord, type VolumeRecord } from './volume_record.js';
+import { RECORD_ATTRIBUTE, deletedLabel, openOwn, quotaOf, readRecord, type VolumeRecord } from './volume_record.js';
 
 /** As that of an `emptyDir`: a pod without `fsGroup` can write, whatever its user. */
 const ROOT_MODE = 0o777;
-const log = getLogger('misc');
+const CLASS_PARAMETERS = [
+  ['objectClass', ObjectType.ARRAY_BYTE],
+  ['fileClass', ObjectType.ARRAY_BYTE],
+  ['directoryClass', ObjectType.MULTI_HASHED],
+] as const;
 
 export interface VolumeRequest {
   readonly pool: string;
@@ -31,18 +36,18 @@ export interface VolumeRequest {
  * 2. It gets its record, and an empty file system or a copy of the source.
  * 3. One atomic change gives it its label and its quota. From then on no CreateVolume destroys it.
  */
-export async function createVolume(system: System, request: VolumeRequest): Promise<{ volumeId: string; capacityBytes: bigint }> {
+export async function createVolume(
+  system: System,
+  copies: Copies,
+  request: VolumeRequest,
+): Promise<{ volumeId: string; capacityBytes: bigint }> {
   const { record, source } = request;
   const [uuid, quota] = [volumeUuid(record.name), quotaFor(request.capacity)];
   await using pool = await system.connect(request.pool);
   await unlessMissing(pool.contDestroy(incompleteLabel(uuid), { force: true }));
   const existingQuota = await existing(pool, uuid, request);
-  try {
-    if (existingQuota === undefined && source) await copy(system, pool, record, source, quota);
-    else if (existingQuota === undefined) await format(pool, record, quota);
-  } finally {
-    if (source && !('snapshot' in source)) await destroyCloneSnapshot(system, source, uuid);
-  }
+  if (existingQuota === undefined) await (source ? copies.run(pool, { record, source, quota }) : format(pool, record, quota));
+  else if (source) await copies.cleanUp(pool, uuid, source);
   return { volumeId: `${pool.uuid}/${uuid}`, capacityBytes: existingQuota ?? quota };
 }
 
@@ -63,6 +68,7 @@ async function format(pool: Pool, record: VolumeRecord, quota: bigint): Promise<
   await dfsContCreate(pool, { ...(record.format as DfsFormat), uuid, label: incompleteLabel(uuid), props, attrs });
   try {
     await using container = await pool.contOpen(uuid, { mode: 'rw' });
+    checkClasses(container, record.format);
     const dfs = await dfsMount(container, { posix: true });
     await dfs.chmod('/', ROOT_MODE).finally(() => dfs.umount());
     await container.setProps({ label: ownName(record.name), ...limitsFor(quota, record.props) });
@@ -73,55 +79,14 @@ async function format(pool: Pool, record: VolumeRecord, quota: bigint): Promise<
   }
 }
 
-async function copy(system: System, to: Pool, record: VolumeRecord, source: VolumeId | SnapshotId, quota: bigint): Promise<void> {
-  const uuid = volumeUuid(record.name);
-  await using pool = await system.connect(source.pool);
-  await using from = await ('snapshot' in source ? pool.contOpen(source.container) : openVolume(pool, source.container, 'rw'));
-  if ((await from.query()).layoutType !== 'POSIX') throw new CsiError('INVALID_ARGUMENT', `${record.source} is not of a POSIX container`);
-  if (Object.keys(record.format).length > 0 && !isDeepStrictEqual(record.format, (await readRecord(from))?.format)) {
-    const remedy = "use the source's StorageClass, or one that sets no classes, hints or chunk size";
-    throw new CsiError('INVALID_ARGUMENT', `a copy of ${record.source} keeps the layout of its files: ${remedy}`);
+/** Otherwise the first file of a pod would fail. */
+function checkClasses(container: Container, format: VolumeRecord['format']): void {
+  for (const [parameter, type] of CLASS_PARAMETERS) {
+    const name = format[parameter];
+    try {
+      if (name !== undefined) container.generateOid({ hi: 0n, lo: 1n }, type, { class: name });
+    } catch (error) {
+      throw new CsiError('INVALID_ARGUMENT', `invalid StorageClass: the pool cannot store ${parameter} ${name}: ${errorMessage(error)}`);
+    }
   }
-  const snapshot = await ('snapshot' in source ? from.findSnapshot(source.snapshot) : cloneSnapshot(from, uuid));
-  const notice = (text: string): void => log.warn(`volume ${record.name}: ${text}`);
-  const target = {
-    uuid,
-    label: () => ownName(record.name),
-    props: { ...record.props, ...limitsFor(quota, record.props) },
-    keepsOwner: false,
-    notice,
-  };
-  await importContainer(to, { ...target, signal: new AbortController().signal }, (sink, signal) =>
-    exportContainer(
-      from,
-      async (item) => {
-        if (item.kind === 'container') {
-          // the source's limit belongs to its size and its class
-          const { total_quota: _ofSource, ...props } = item.props;
-          await sink({ ...item, props });
-          await sink({ kind: 'attribute', name: RECORD_ATTRIBUTE, data: Buffer.from(JSON.stringify(record)) });
-        } else if (item.kind !== 'attribute' || item.name !== RECORD_ATTRIBUTE) await sink(item);
-      },
-      { snapshot, signal, notice, totals: { objects: 0, bytes: 0 } },
-    ),
-  );
-}
-
-/** A clone reads a snapshot of its source. It has a name, so that a later attempt finds the one that a crash has left. */
-function cloneSnapshot(source: Container, clone: Uuid): Promise<Epoch> {
-  const name = cloneSnapshotName(clone);
-  return source.createSnapshot({ name }).catch((error: unknown) => {
-    if (!isDaosError(error, 'EXIST')) throw error;
-    return source.findSnapshot(name);
-  });
-}
-
-async function destroyCloneSnapshot(system: System, source: VolumeId, clone: Uuid): Promise<void> {
-  await using pool = await unlessMissing(system.connect(source.pool));
-  await using container = pool && (await unlessMissing(pool.contOpen(source.container, { mode: 'rw' })));
-  if (container) await unlessMissing(container.findSnapshot(cloneSnapshotName(clone)).then((epoch) => container.destroySnapshot(epoch)));
-}
-
-function cloneSnapshotName(clone: Uuid): string {
-  return `clone.${clone}`;
 }

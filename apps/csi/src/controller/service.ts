@@ -1,3 +1,6 @@
+import { isDeepStrictEqual } from 'node:util';
+
+import { LruMap } from '@daos/gurt';
 import {
   ControllerServiceCapability_RPC_Type as Rpc,
   type ControllerService,
@@ -10,6 +13,7 @@ import { Exclusive } from '../exclusive.js';
 import { parseSnapshotId, parseVolumeId, snapshotIdOf, volumeIdOf, type SnapshotId, type VolumeId } from '../ids.js';
 import type { Methods } from '../server.js';
 import { required } from '../status.js';
+import type { Copies } from './copy/copies.js';
 import { createVolume, type VolumeRequest } from './create_volume.js';
 import { checkNoParameters, parseVolumeParameters } from './parameters.js';
 import { createSnapshot, deleteSnapshot } from './snapshots.js';
@@ -19,15 +23,27 @@ import { deleteVolume, expandVolume } from './volumes.js';
 
 const CAPABILITIES = [Rpc.CREATE_DELETE_VOLUME, Rpc.CREATE_DELETE_SNAPSHOT, Rpc.CLONE_VOLUME, Rpc.EXPAND_VOLUME];
 
-/** It keeps no state: all that it knows of a volume is in the volume's container. */
-export function controllerMethods(system: System): Methods<ControllerService> {
+const UNREPORTED_MAX = 1024;
+
+/** It needs no state: all that it knows of a volume is in the volume's pool. */
+export function controllerMethods(system: System, copies: Copies): Methods<ControllerService> {
   const exclusive = new Exclusive();
+  /** By name: failures of CreateVolume after its caller's deadline. Kubernetes repeats the call until it gets a final status. */
+  const unreported = new LruMap<string, { readonly wanted: VolumeRequest; readonly error: unknown }>(UNREPORTED_MAX);
   return {
     controllerGetCapabilities: () => ({ capabilities: CAPABILITIES.map((type) => ({ rpc: { type } })) }),
 
-    async createVolume(request) {
+    async createVolume(request, call) {
       const wanted = volumeRequestOf(request);
-      const volume = await exclusive.run(`the volume named ${request.name}`, () => createVolume(system, wanted));
+      const earlier = unreported.get(request.name);
+      unreported.delete(request.name);
+      if (earlier && isDeepStrictEqual(earlier.wanted, wanted)) throw earlier.error;
+      const volume = await exclusive.run(`the volume named ${request.name}`, () =>
+        createVolume(system, copies, wanted).catch((error: unknown) => {
+          if (call?.cancelled) unreported.set(request.name, { wanted, error });
+          throw error;
+        }),
+      );
       return { volume: { ...volume, contentSource: request.volumeContentSource } };
     },
 

@@ -1,5 +1,6 @@
 import type { Pool } from '@daos/client';
 import { hlcToUnixNs, isDaosError, isUuid, type Uuid } from '@daos/common';
+import { parseUnsigned } from '@daos/gurt';
 import type { CreateSnapshotResponse_Snapshot } from '@daos/proto/csi/csi';
 
 import { OWN_PREFIX, ownName, volumeIdOf, type SnapshotId } from '../ids.js';
@@ -17,11 +18,13 @@ export async function createSnapshot(system: System, sourceVolumeId: string, giv
   await using container = await openVolume(pool, id.container, 'rw');
   await claimName(pool, name, container.uuid);
   const epoch = (await unlessMissing(container.findSnapshot(name))) ?? (await container.createSnapshot({ name }));
+  const usedBytes = (await recordedBytes(pool, name)) ?? (await container.usage()).usedBytes;
+  await pool.setAttrs({ [sizeAttribute(name)]: String(usedBytes) });
   const ns = hlcToUnixNs(epoch);
   return {
     snapshotId: `${sourceVolumeId}@${name}`,
     sourceVolumeId,
-    sizeBytes: await quotaOf(container),
+    sizeBytes: (await quotaOf(container)) || BigInt(usedBytes),
     creationTime: { seconds: ns / NS_PER_SECOND, nanos: Number(ns % NS_PER_SECOND) },
     readyToUse: true,
   };
@@ -43,7 +46,17 @@ export async function deleteSnapshot(system: System, id: SnapshotId): Promise<vo
     // completes a destruction that was interrupted
     if (isUuid(id.container)) await unlessMissing(pool.contDestroy(deletedLabel(id.container), { force: true }));
   }
-  await unlessMissing(pool.delAttrs([id.snapshot]));
+  for (const name of [sizeAttribute(id.snapshot), id.snapshot]) await unlessMissing(pool.delAttrs([name]));
+}
+
+/** The use of a container when the driver took this snapshot of it. Undefined for other snapshots, and those of earlier releases. */
+export async function recordedBytes(pool: Pool, snapshot: string): Promise<number | undefined> {
+  const [text] = (await unlessMissing(pool.getAttrs([sizeAttribute(snapshot)]))) ?? [];
+  return text && parseUnsigned(Buffer.from(text).toString());
+}
+
+function sizeAttribute(snapshot: string): string {
+  return `${snapshot}:bytes`;
 }
 
 /** A pool attribute of the snapshot's name holds the UUID of its container. It counts only while that has the snapshot. */

@@ -8,14 +8,22 @@ export class System {
 
   /** Each call has a connection of its own, so none outlives a pool or a change of its ACL. DER_NONEXIST. */
   async connect(pool: string): Promise<Pool> {
-    this.attaching ??= daosInit(this.name === undefined ? {} : { system: this.name }).catch((error: unknown) => {
-      this.attaching = undefined;
-      throw error;
-    });
-    return (await this.attaching).poolConnect(pool, { mode: 'rw' });
+    return (await this.attach()).poolConnect(pool, { mode: 'rw' });
+  }
+
+  /** The UUIDs of all pools. */
+  async pools(): Promise<string[]> {
+    return (await (await this.attach()).poolList()).map(({ uuid }) => uuid);
   }
 
   async close(): Promise<void> {
     await this.attaching?.then((daos) => daos.close());
+  }
+
+  private attach(): Promise<Daos> {
+    return (this.attaching ??= daosInit(this.name === undefined ? {} : { system: this.name }).catch((error: unknown) => {
+      this.attaching = undefined;
+      throw error;
+    }));
   }
 }

@@ -19,14 +19,14 @@ export async function detach(path: string): Promise<void> {
   }
 }
 
-/** Shows a mount at another path. */
-export async function bind({ directory, options }: MountEntry, target: string, isReadOnly: boolean): Promise<void> {
-  if (!isReadOnly) return bindMount(directory, target);
-  // A change of flags does not propagate to the host's namespace. So the mount is made read-only first, where it is private.
+/** Shows a mount at another path, with additional flags. */
+export async function bind({ directory, options }: MountEntry, target: string, flags: readonly string[]): Promise<void> {
+  if (flags.length === 0) return bindMount(directory, target);
+  // A change of flags does not propagate to the host's namespace. So the mount gets them first, where it is private.
   const scratch = await mkdtemp(join(tmpdir(), 'daos_csi-'));
   try {
     bindMount(directory, scratch);
-    remount(scratch, [...options, 'ro']);
+    remount(scratch, [...options, ...flags]);
     bindMount(scratch, target);
   } finally {
     await detach(scratch);

@@ -1,17 +1,19 @@
 import { mkdir, rmdir } from 'node:fs/promises';
 import { isAbsolute } from 'node:path';
 
-import { NodeServiceCapability_RPC_Type as Rpc, type NodeService, type VolumeCapability } from '@daos/proto/csi/csi';
+import { getLogger } from '@daos/gurt';
+import { NodeServiceCapability_RPC_Type as Rpc, type NodeService } from '@daos/proto/csi/csi';
+import { status } from '@grpc/grpc-js';
 
-import { checkCapability, isReaderOnly } from '../capabilities.js';
 import { Exclusive } from '../exclusive.js';
-import { volumeIdOf } from '../ids.js';
 import type { Methods } from '../server.js';
 import { CsiError, required } from '../status.js';
+import { contentOf, mountOptionsOf } from './mount_options.js';
 import type { MounterClient } from './mounter_client.js';
 import { bind, detach, mountAt } from './mounts.js';
 import { volumeStatistics } from './statistics.js';
 
+const log = getLogger('misc');
 const CAPABILITIES = [Rpc.STAGE_UNSTAGE_VOLUME, Rpc.GET_VOLUME_STATS, Rpc.VOLUME_CONDITION];
 
 /**
@@ -25,7 +27,7 @@ export function nodeMethods(nodeId: string, mounter: MounterClient): Methods<Nod
     nodeGetInfo: () => ({ nodeId }),
 
     async nodeStageVolume({ volumeId, stagingTargetPath, volumeCapability }) {
-      await mounter.mount(pathOf(stagingTargetPath, 'staging'), dfuseArguments(volumeId, volumeCapability));
+      await stage(mounter, pathOf(stagingTargetPath, 'staging'), mountOptionsOf(volumeId, volumeCapability).words);
       return {};
     },
 
@@ -37,11 +39,11 @@ export function nodeMethods(nodeId: string, mounter: MounterClient): Methods<Nod
 
     async nodePublishVolume({ volumeId, stagingTargetPath, targetPath, volumeCapability, readonly }) {
       const [target, staging] = [pathOf(targetPath, 'target'), pathOf(stagingTargetPath, 'staging')];
-      const words = dfuseArguments(volumeId, volumeCapability);
+      const { words, flags } = mountOptionsOf(volumeId, volumeCapability);
       await exclusive.run(target, async () => {
         // the kubelet does not stage a volume again after its dfuse has crashed
-        await mounter.mount(staging, words);
-        await publish(staging, target, readonly);
+        await stage(mounter, staging, words);
+        await publish(staging, target, readonly ? [...flags, 'ro'] : flags);
       });
       return {};
     },
@@ -65,27 +67,26 @@ export function nodeMethods(nodeId: string, mounter: MounterClient): Methods<Nod
   };
 }
 
-function dfuseArguments(volumeId: string, given: VolumeCapability | undefined): string[] {
-  const capability = required(given, 'the volume capability');
-  checkCapability(capability);
-  const { pool, container } = volumeIdOf(volumeId);
-  const options = (capability.mount?.mountFlags ?? []).flatMap((flag) => ['-o', flag]);
-  // dfuse has access to all volumes, so a link that a pod creates must not be followed
-  const fixed = ['--multi-user', '--disable-links', ...(isReaderOnly(capability) ? ['--read-only'] : [])];
-  return [`--pool=${pool}`, `--container=${container}`, ...fixed, ...options];
+/** A running dfuse cannot change its options, so it is used as it is if it shows the same files. Its mounter reports its arguments. */
+async function stage(mounter: MounterClient, staging: string, words: string[]): Promise<void> {
+  await mounter.mount(staging, words).catch((error: unknown) => {
+    const isRunning = error instanceof CsiError && error.code === status.ALREADY_EXISTS;
+    if (!isRunning || contentOf(error.message) !== contentOf(words.join(' '))) throw error;
+    log.warn(`${error.message}; they stay in force until the node's last pod has released the volume`);
+  });
 }
 
-async function publish(staging: string, target: string, wantsReadOnly: boolean): Promise<void> {
+async function publish(staging: string, target: string, flags: readonly string[]): Promise<void> {
   const [staged, present] = [await mountAt(staging), await mountAt(target)];
   if (!staged) throw new CsiError('FAILED_PRECONDITION', `the mount at ${staging} is not visible to the plugin: check mountPropagation`);
-  const isReadOnly = wantsReadOnly || staged.options.includes('ro');
+  const isReadOnly = flags.includes('ro') || staged.options.includes('ro');
   if (present && (present.source !== staged.source || present.options.includes('ro') !== isReadOnly)) {
     throw new CsiError('ALREADY_EXISTS', `${target} is a mount of ${present.source} with the options ${present.options.join()}`);
   }
   if (present?.device === staged.device) return;
   await detach(target);
   await mkdir(target, { recursive: true, mode: 0o750 });
-  await bind(staged, target, isReadOnly);
+  await bind(staged, target, flags);
 }
 
 function pathOf(path: string, what: string): string {

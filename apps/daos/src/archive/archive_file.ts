@@ -5,11 +5,10 @@ import { open, realpath, rename, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 import { addAbortSignal, type Writable } from 'node:stream';
 
+import { archiveWriter, readArchive, type ArchiveSink, type RecordSink } from '@daos/archive/internal';
 import { UsageError } from '@daos/control/cli';
 import { decodeByteText, encodeByteText, syncFolder } from '@daos/gurt';
 
-import { archiveWriter, readArchive } from './format.js';
-import type { RecordSink } from './records.js';
 import { openInput, openOutput, standardInput, standardOutput } from './streams.js';
 
 /** In place of a path: standard input or output. */
@@ -54,7 +53,7 @@ export async function writeArchiveFile<T>(
 }
 
 /** Passes the records of the archive at a path (byte text), or on standard input, to a sink. Throws as `readArchive`. */
-export async function readArchiveFile(path: string, sink: RecordSink, signal: AbortSignal, progress?: ReadProgress): Promise<void> {
+export async function readArchiveFile(path: string, sink: ArchiveSink, signal: AbortSignal, progress?: ReadProgress): Promise<void> {
   const stats = path === STANDARD_STREAM ? undefined : await stat(encodeByteText(path));
   if (stats?.isDirectory() === true) throw new UsageError(`${path} is a directory, not an archive`);
   if (progress && stats?.isFile() === true) progress.totalBytes = stats.size;

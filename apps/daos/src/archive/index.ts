@@ -1,2 +1,1 @@
-export { exportContainer } from './export_container.js';
-export { importContainer, incompleteLabel } from './import_container.js';
+export { exportContainer, importContainer, incompleteLabel } from '@daos/archive/internal';

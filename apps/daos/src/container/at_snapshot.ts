@@ -7,6 +7,8 @@ import { interruptOnHangup } from '../hangup.js';
 import { snapshotOf } from '../place.js';
 import { withContainer, type ContainerTarget } from '../session.js';
 
+type SnapshotWork<T> = (container: Container, epoch: Epoch, isTemporary?: true) => Promise<T>;
+
 /**
  * Runs `work` on a snapshot of a container: the one that `--epc`, `--snap` or a mounted snapshot selects, or else a temporary one, which is destroyed
  * afterwards, however `work` ends. `mode` is the access that `work` needs.
@@ -14,7 +16,7 @@ import { withContainer, type ContainerTarget } from '../session.js';
 export async function atSnapshot<T>(
   context: VerbContext,
   target: ContainerTarget,
-  work: (container: Container, epoch: Epoch) => Promise<T>,
+  work: SnapshotWork<T>,
   mode: 'ro' | 'rw' = 'ro',
 ): Promise<T> {
   const { epc, snap } = context.options as { epc?: Epoch; snap?: string };
@@ -47,21 +49,29 @@ export function snapshotNamed(container: Container, name: string, signal: AbortS
   });
 }
 
+/** The epoch of a snapshot that is given by its name, or else by its epoch. */
+export async function findSnapshot(container: Container, text: string, signal: AbortSignal): Promise<Epoch> {
+  const all = await container.snapshots({ signal });
+  const found = all.find(({ name }) => name === text) ?? all.find(({ epoch }) => [epochText(epoch), String(epoch)].includes(text));
+  if (found) return found.epoch;
+  throw new Error(`snapshot ${JSON.stringify(text)} not found; "daos container list-snap" lists them`);
+}
+
+/** A rejection handler. Commands print DER_BUSY without its detail, which for a snapshot names the remedy. */
+export function explainBusy(error: unknown): never {
+  throw isDaosError(error, 'BUSY') ? new ContextError(error.detail, error) : error;
+}
+
 export function epochText(epoch: Epoch): string {
   return `0x${epoch.toString(16)}`;
 }
 
-async function atTemporarySnapshot<T>(
-  context: VerbContext,
-  container: Container,
-  pool: Pool,
-  work: (container: Container, epoch: Epoch) => Promise<T>,
-): Promise<T> {
+async function atTemporarySnapshot<T>(context: VerbContext, container: Container, pool: Pool, work: SnapshotWork<T>): Promise<T> {
   interruptOnHangup();
   // Not abortable: a snapshot whose epoch is unknown could not be destroyed.
-  const epoch = await container.createSnapshot();
+  const epoch = await container.createSnapshot().catch(explainBusy);
   try {
-    return await work(container, epoch);
+    return await work(container, epoch, true);
   } finally {
     await container.destroySnapshot(epoch).catch((error: unknown) => {
       if (isDaosError(error, 'NONEXIST')) return;

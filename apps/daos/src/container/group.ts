@@ -1,7 +1,7 @@
 import type { CliGroup, CliOption, CliVerb } from '@daos/control/cli';
 
 import { CONTAINER_ARGUMENTS, PATH_OPTION, POOL_ARGUMENT } from '../arguments.js';
-import { BACKUP, CHECK, CLONE, RESTORE, VERIFY_BACKUP } from './backup/verbs.js';
+import { BACKUP, CHECK, CLONE, EXTRACT_BACKUP, LIST_BACKUP, RESTORE, VERIFY_BACKUP } from './backup/verbs.js';
 import { chunkSize, consistencyMode, containerType, createProperties, epoch, epochRange, objectClass } from './flags.js';
 
 const ATTR: CliOption = { flags: '-a, --attr <name>', description: 'one attribute (deprecated)', hidden: true };
@@ -114,6 +114,7 @@ export const CONTAINER_GROUP: CliGroup = {
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./evict.js')).run(context),
     },
+    EXTRACT_BACKUP,
     {
       name: 'get-acl',
       description: 'show the access control list',
@@ -165,6 +166,7 @@ export const CONTAINER_GROUP: CliGroup = {
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./attributes.js')).runList(context),
     },
+    LIST_BACKUP,
     {
       name: 'list-objects',
       aliases: ['list-obj'],
@@ -199,10 +201,15 @@ export const CONTAINER_GROUP: CliGroup = {
     RESTORE,
     {
       name: 'rollback',
-      description: 'roll back to a snapshot (not supported, as in DAOS)',
-      options: [PATH_OPTION, EPOCH, SNAPSHOT],
+      description: 'return all objects to a snapshot, after taking one of the present',
+      options: [
+        PATH_OPTION,
+        EPOCH,
+        SNAPSHOT,
+        { flags: '-f, --force', description: 'evict the clients that have the container open for writing' },
+      ],
       args: CONTAINER_ARGUMENTS,
-      run: async (context) => (await import('./snapshots.js')).runRollback(context),
+      run: async (context) => (await import('./backup/rollback.js')).run(context),
     },
     {
       name: 'set-attr',

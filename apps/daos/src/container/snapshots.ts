@@ -4,7 +4,7 @@ import { formatTable } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { containerTarget, failAs, withContainer } from '../session.js';
-import { snapshotNamed } from './at_snapshot.js';
+import { explainBusy, snapshotNamed } from './at_snapshot.js';
 import type { EpochRange } from './flags.js';
 
 /** `daos container create-snap`. */
@@ -13,7 +13,7 @@ export async function runCreate(context: VerbContext): Promise<VerbResult> {
   return withContainer(context, target, 'rw', async (container) => {
     const failed = failAs(`failed to create snapshot of container ${target.name}`);
     const name = context.options.snap as string | undefined;
-    const epoch = await container.createSnapshot({ name, signal: context.signal }).catch(failed);
+    const epoch = await container.createSnapshot({ name, signal: context.signal }).catch(explainBusy).catch(failed);
     context.io.print(`snapshot/epoch ${hex(epoch)} has been created (timestamp: ${timestamp(epoch)})\n`);
     return { json: snapshotJson({ epoch, name }) };
   });
@@ -42,20 +42,9 @@ export async function runDestroy(context: VerbContext): Promise<VerbResult> {
     const range = epcrange ?? { lo, hi: lo };
     await container
       .destroySnapshot(range, { signal: context.signal })
+      .catch(explainBusy)
       .catch(failAs(`failed to destroy snapshots of container ${target.name}`));
     context.io.print(`snapshot/epoch ${hex(range.lo)} has been destroyed\n`);
-  });
-  return undefined;
-}
-
-/** `daos container rollback`: DAOS has the verb, and answers that it cannot do it. */
-export async function runRollback(context: VerbContext): Promise<VerbResult> {
-  const target = containerTarget(context);
-  const { snap, epc } = context.options as { snap?: string; epc?: Epoch };
-  if (epc === undefined && snap === undefined) throw new Error('must specify one of snapshot name or epoch');
-  await withContainer(context, target, 'rw', async (container) => {
-    const epoch = epc ?? (await snapshotNamed(container, String(snap), context.signal));
-    await container.rollback(epoch).catch(failAs(`failed to roll back container ${target.name}`));
   });
   return undefined;
 }

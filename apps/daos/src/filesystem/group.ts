@@ -15,6 +15,7 @@ const ENTRY_OPTIONS: readonly CliOption[] = [
   { flags: '-H, --dfs-path <path>', description: 'path in the container' },
   { flags: '-I, --dfs-prefix <path>', description: 'prefix to remove from --dfs-path' },
 ];
+const SNAP: CliOption = { flags: '--snap <snapshot>', description: 'read a snapshot, by name or epoch' };
 const ALL: CliOption = { flags: '-a, --all', description: 'include names that begin with a dot' };
 const HUMAN: CliOption = { flags: '-h, --human-readable', description: 'print sizes like 1.5K and 20M' };
 const RECURSIVE: CliOption = { flags: '-R, --recursive', description: 'include directories and their contents' };
@@ -67,7 +68,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
   aliases: ['fs'],
   description: 'files in POSIX containers',
   commands: [
-    unixVerb('cat', 'print files', [], async (context) => (await import('./stream.js')).run(context)),
+    unixVerb('cat', 'print files', [SNAP], async (context) => (await import('./stream.js')).run(context)),
     {
       name: 'check',
       description: 'find leaked objects, which no directory entry refers to',
@@ -115,8 +116,20 @@ export const FILESYSTEM_GROUP: CliGroup = {
         },
         { flags: '--preserve', description: 'preserve modes, owners, modification times, extended attributes, ACLs and hard links' },
         IGNORE_UNSUPPORTED,
+        SNAP,
       ],
       run: async (context) => (await import('./copy/verb.js')).run(context),
+    },
+    {
+      name: 'diff',
+      description: 'list the paths that were added (+), removed (-), modified (M) or renamed (R) between two snapshots',
+      options: [
+        PATH_OPTION,
+        { flags: '--since <snapshot>', description: 'the older snapshot, by name or epoch', required: true },
+        { ...SNAP, description: 'the newer one; default: a temporary snapshot' },
+      ],
+      args: CONTAINER_ARGUMENTS,
+      run: async (context) => (await import('./verbs/diff.js')).run(context),
     },
     unixVerb(
       'du',
@@ -124,6 +137,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
       [
         { flags: '-a, --all', description: 'list files as well as directories' },
         HUMAN,
+        SNAP,
         { flags: '-b, --bytes', description: 'print apparent sizes, including holes, in bytes' },
         { flags: '-c, --total', description: 'print a grand total' },
         { flags: '-d, --max-depth <levels>', description: 'list entries only down to this depth', parse: levels },
@@ -166,14 +180,17 @@ export const FILESYSTEM_GROUP: CliGroup = {
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./check/repair.js')).fixSuperblock(context),
     },
-    unixVerb('get', 'copy from a container to this host', COPY_OPTIONS, async (context) => (await import('./transfer.js')).get(context), [
-      ...PLACES,
-      { name: 'path, or - for standard output' },
-    ]),
+    unixVerb(
+      'get',
+      'copy from a container to this host',
+      [...COPY_OPTIONS, SNAP],
+      async (context) => (await import('./transfer.js')).get(context),
+      [...PLACES, { name: 'path, or - for standard output' }],
+    ),
     {
       name: 'get-attr',
       description: 'show the object ID, object classes and chunk size of a file or directory',
-      options: ENTRY_OPTIONS,
+      options: [...ENTRY_OPTIONS, SNAP],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./attributes.js')).getAttributes(context),
     },
@@ -185,6 +202,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
         ALL,
         { flags: '-A, --almost-all', description: 'same as -a' },
         HUMAN,
+        SNAP,
         RECURSIVE,
         { flags: '-d, --directory', description: 'list directories themselves, not their contents' },
         { flags: '-t, --time', description: 'sort by modification time, newest first' },
@@ -265,7 +283,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
     {
       name: 'scan',
       description: 'count the files, directories and bytes in a container',
-      options: [PATH_OPTION, { flags: '-n, --dir-name <path>', description: 'directory to start from' }],
+      options: [PATH_OPTION, { flags: '-n, --dir-name <path>', description: 'directory to start from' }, SNAP],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./verbs/scan.js')).run(context),
     },
@@ -276,7 +294,9 @@ export const FILESYSTEM_GROUP: CliGroup = {
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./attributes.js')).setAttributes(context),
     },
-    unixVerb('stat', 'show the attributes of files and directories', [], async (context) => (await import('./verbs/stat.js')).run(context)),
+    unixVerb('stat', 'show the attributes of files and directories', [SNAP], async (context) =>
+      (await import('./verbs/stat.js')).run(context),
+    ),
     unixVerb(
       'tree',
       'show directories as a tree',
@@ -284,6 +304,7 @@ export const FILESYSTEM_GROUP: CliGroup = {
         ALL,
         { flags: '-d, --directories-only', description: 'list directories only' },
         HUMAN,
+        SNAP,
         { flags: '-L, --level <levels>', description: 'maximum depth', parse: levels },
       ],
       async (context) => (await import('./tree.js')).run(context),

@@ -1,4 +1,5 @@
 import type { Epoch, ObjectId } from '@daos/common';
+import type { Dfs } from '@daos/dfs';
 import { hostMounts, mountedObject, resolveHostPath } from '@daos/dfs/links';
 
 /** Identifies a file or directory, whichever path, hard link or mount leads to it. */
@@ -18,7 +19,15 @@ export function isSameFile(a: Identity | undefined, b: Identity | undefined): bo
 
 /** A file in a snapshot is not the live file: restoring one over the other is an ordinary copy. */
 export function objectIdentity(container: string, { hi, lo }: ObjectId, snapshot?: Epoch): Identity {
-  return { volume: snapshot === undefined ? container : `${container}@${snapshot}`, serial: (lo << 32n) | BigInt.asUintN(32, hi) };
+  return { volume: volumeOf(container, snapshot), serial: (lo << 32n) | BigInt.asUintN(32, hi) };
+}
+
+export function volumeOfMount({ container, fs }: Dfs): string {
+  return volumeOf(container.uuid, fs.snapshot?.epoch);
+}
+
+function volumeOf(container: string, snapshot: Epoch | undefined): string {
+  return snapshot === undefined ? container : `${container}@${snapshot}`;
 }
 
 /** The identity of a file of this host, given its `lstat`. A file in a dfuse mount has that of its object. */

@@ -1,17 +1,33 @@
 import type { Container, Daos, Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
 import { ContextError } from '@daos/control';
-import type { VerbContext } from '@daos/control/cli';
+import { UsageError, type VerbContext } from '@daos/control/cli';
 import { dfsMount, isDfsError, type Dfs, type DfsMountOptions } from '@daos/dfs';
 
+import { findSnapshot } from '../container/at_snapshot.js';
 import { requireWritable, snapshotOf, type Place } from '../place.js';
 import { connectPool, withDaos } from '../session.js';
 
+/** The snapshot that `--snap` selects. */
+export function snapOption({ options }: VerbContext): string | undefined {
+  return typeof options.snap === 'string' ? options.snap : undefined;
+}
+
 /** As dfuse does, a command that writes enables the POSIX extension: hard links, special files and the sticky bit. */
-export function mountOptions(place: Place, mode: 'ro' | 'rw'): DfsMountOptions {
+export function mountOptions(place: Place, mode: 'ro' | 'rw', snap?: string): DfsMountOptions {
   if (mode === 'rw') requireWritable(place);
-  const snapshot = snapshotOf(place);
+  if (mode === 'rw' && snap !== undefined) throw new UsageError('--snap needs a source in a container');
+  const snapshot = snap ?? snapshotOf(place);
   return { mode, posix: mode === 'rw', ...(snapshot !== undefined && { snapshot }) };
+}
+
+/** As `dfsMount`, but the text of a snapshot may also be its epoch. */
+async function mountFiles(container: Container, options: DfsMountOptions, signal: AbortSignal): Promise<Dfs> {
+  const { snapshot } = options;
+  return dfsMount(
+    container,
+    typeof snapshot === 'string' ? { ...options, snapshot: await findSnapshot(container, snapshot, signal) } : options,
+  );
 }
 
 interface Opened {
@@ -28,11 +44,12 @@ export class Mounts {
     private readonly daos: Daos,
     private readonly mode: 'ro' | 'rw',
     private readonly signal: AbortSignal,
+    private readonly snap?: string,
   ) {}
 
   /** The file system that a place is in: that of a snapshot if the path has led through one. Refuses to write through a read-only mount. */
   async at(place: Place): Promise<Dfs> {
-    const options = mountOptions(place, this.mode);
+    const options = mountOptions(place, this.mode, this.snap);
     const key = `${place.pool}/${place.container}/${options.snapshot ?? ''}`;
     const opened = this.opened.get(key) ?? (await this.open(place.pool, place.container, options));
     this.opened.set(key, opened);
@@ -56,7 +73,7 @@ export class Mounts {
     let container: Container | undefined;
     try {
       container = await pool.contOpen(id, { mode, signal });
-      return { pool, container, files: await dfsMount(container, options) };
+      return { pool, container, files: await mountFiles(container, options, signal) };
     } catch (error) {
       await container?.close();
       await pool.close();
@@ -88,7 +105,7 @@ function containerFailure(pool: string, container: string, error: unknown): Erro
 /** Runs `work` with containers to be mounted in `mode`. */
 export async function withMounts<T>(context: VerbContext, mode: 'ro' | 'rw', work: (mounts: Mounts) => Promise<T>): Promise<T> {
   return withDaos(context, async (daos) => {
-    const mounts = new Mounts(daos, mode, context.signal);
+    const mounts = new Mounts(daos, mode, context.signal, snapOption(context));
     try {
       return await work(mounts);
     } finally {

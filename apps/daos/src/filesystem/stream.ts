@@ -5,12 +5,12 @@ import { DfsError, type Dfs, type DfsFile } from '@daos/dfs';
 import { physicalPath } from '@daos/dfs/links';
 import { encodeByteText } from '@daos/gurt';
 
-import { namesDirectory, resolvePlace, snapshotOf, type Place } from '../place.js';
+import { namesDirectory, resolvePlace, type Place } from '../place.js';
 import { SparseFile } from './copy/holes.js';
 import { entryAt, entryFor, followPath, orMissing, type Entry } from './entries.js';
 import { failPlace, forEachWord } from './failure.js';
 import { currentUmask } from './file_mode.js';
-import { hostIdentity, isSameFile, objectIdentity, type Identity } from './identity.js';
+import { hostIdentity, isSameFile, objectIdentity, volumeOfMount, type Identity } from './identity.js';
 import { withMounts, type Mounts } from './mounts.js';
 import { wordsOf } from './words.js';
 
@@ -72,7 +72,7 @@ function refuseJson(context: VerbContext): void {
 
 /** Through a mount, a standard stream can be the very file: it would be truncated before it is read, or grow without end. */
 function refuseSameFile(fd: 0 | 1, files: Dfs, place: Place, { inode }: Entry): void {
-  if (!isSameFile(streams.fileOf?.(fd), objectIdentity(files.container.uuid, inode.oid, snapshotOf(place)))) return;
+  if (!isSameFile(streams.fileOf?.(fd), objectIdentity(volumeOfMount(files), inode.oid))) return;
   throw new Error(`Source and destination are the same: ${place.text} is standard ${fd === 0 ? 'input' : 'output'}`);
 }
 

@@ -1,10 +1,10 @@
+import { importContainer } from '@daos/archive/internal';
 import type { Pool } from '@daos/client';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 import { Administration, reinstate, type Reinstated } from '@daos/s3/internal';
 import { AccessKeys, KEYS_CONTAINER } from '@daos/s3/keys';
 
 import { readArchiveFile } from '../archive/archive_file.js';
-import { importContainer } from '../archive/import_container.js';
 import { failAs, withPool } from '../session.js';
 
 /** `daos s3 reinstate`. It fails if anything stays suspended. */

@@ -1,13 +1,12 @@
+import { exportContainer, type RecordSink, type Totals } from '@daos/archive/internal';
 import type { Epoch } from '@daos/common';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
 import { STANDARD_STREAM, isStandardOutput, writeArchiveFile } from '../../archive/archive_file.js';
-import { exportContainer } from '../../archive/export_container.js';
-import type { RecordSink, Totals } from '../../archive/records.js';
 import { containerTarget, type ContainerTarget } from '../../session.js';
 import { withStatusLine } from '../../status_line.js';
-import { atSnapshot } from '../at_snapshot.js';
-import { failOrInterrupt, totalsText } from './report.js';
+import { atSnapshot, findSnapshot } from '../at_snapshot.js';
+import { failOrInterrupt, noticeOtherSnapshots, totalsText } from './report.js';
 
 /** `daos container backup`. */
 export async function run(context: VerbContext): Promise<VerbResult> {
@@ -26,20 +25,19 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   return { json: { container_uuid: uuid, epoch, file, ...totals } };
 }
 
-/** Passes a snapshot of a container to a sink. */
-export function exportSnapshot(
+function exportSnapshot(
   context: VerbContext,
   target: ContainerTarget,
   sink: RecordSink,
   totals: Totals,
 ): Promise<{ uuid: string; epoch: Epoch }> {
-  const { signal, io } = context;
-  return atSnapshot(context, target, async (container, epoch) => {
-    const others = (await container.listSnapshots({ signal })).filter((other) => other !== epoch).length;
-    if (others > 0) {
-      io.notice(`${others} other ${others === 1 ? 'snapshot' : 'snapshots'} of container ${target.name} not copied; --epc selects one`);
-    }
-    await exportContainer(container, sink, { snapshot: epoch, signal, totals, notice: (text) => io.notice(text) });
+  const { signal, io, options } = context;
+  return atSnapshot(context, target, async (container, epoch, isTemporary) => {
+    const since = typeof options.since === 'string' ? await findSnapshot(container, options.since, signal) : undefined;
+    if (since === undefined) await noticeOtherSnapshots(context, container, target.name);
+    else if (isTemporary) io.notice('no increment can follow this one, because its snapshot is temporary; --snap selects an existing one');
+    const chain = { since, isKept: !isTemporary };
+    await exportContainer(container, sink, { snapshot: epoch, chain, signal, totals, notice: (text) => io.notice(text) });
     return { uuid: container.uuid, epoch };
   });
 }

@@ -1,15 +1,25 @@
 import { existsSync } from 'node:fs';
 
+import {
+  MoreRedundancy,
+  exportContainer,
+  importContainer,
+  type ImportOptions,
+  type Imported,
+  type Progress,
+  type Uncarried,
+} from '@daos/archive/internal';
+import type { Container } from '@daos/client';
+import { CONTAINER_PROPERTIES } from '@daos/common';
 import { isLabel, isLabelOrUuid } from '@daos/control';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
-import { importContainer, type Imported } from '../../archive/import_container.js';
 import { isDaosUri, parseDaosUri, type DaosUri } from '../../daos_uri.js';
 import { containerTarget, withPool, type ContainerTarget } from '../../session.js';
 import { withStatusLine } from '../../status_line.js';
+import { atSnapshot } from '../at_snapshot.js';
 import { propertyNotices } from '../property_names.js';
-import { exportSnapshot } from './backup.js';
-import { failOrInterrupt, totalsText } from './report.js';
+import { failOrInterrupt, noticeOtherSnapshots, searchText, totalsText } from './report.js';
 
 /** `daos container clone`: a backup and a restore without the archive. */
 export async function run(context: VerbContext): Promise<VerbResult> {
@@ -17,26 +27,54 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const destination = destinationOf(String(context.options.dst));
   const props = (context.options.properties ?? {}) as Readonly<Record<string, string>>;
   for (const notice of propertyNotices(props)) context.io.notice(notice);
-  const totals = { objects: 0, bytes: 0 };
+  const progress: Progress = { objects: 0, bytes: 0 };
+  const uncarried: Uncarried = { objects: new Set(), classes: new Set() };
   const clone = (inner: VerbContext): Promise<Imported> =>
-    withPool(inner, destination.pool, { mode: 'rw' }, (pool) =>
-      importContainer(
-        pool,
-        {
-          label: () => (destination.container === '' ? undefined : destination.container),
-          props,
-          keepsOwner: false,
-          signal: inner.signal,
-          notice: (text) => inner.io.notice(text),
-        },
-        (sink, signal) => exportSnapshot({ ...inner, signal }, source, sink, totals),
-      ),
-    );
-  const { uuid, label } = await withStatusLine(context, (seconds) => `Cloning: ${totalsText(totals, seconds)}`, clone).catch(
-    failOrInterrupt(context, `failed to clone ${source.name}`, 'clone interrupted; no container was created'),
-  );
+    atSnapshot(inner, source, async (container, snapshot) => {
+      const { signal } = inner;
+      const notice = (text: string): void => inner.io.notice(text);
+      const options: ImportOptions = {
+        label: () => (destination.container === '' ? undefined : destination.container),
+        props,
+        keepsOwner: false,
+        signal,
+        notice,
+        ...((await raisesRedundancy(container, props)) && {
+          translation: (copy) => MoreRedundancy.plan({ container, snapshot, signal, progress }, copy, uncarried),
+        }),
+      };
+      await noticeOtherSnapshots(inner, container, source.name);
+      return withPool(inner, destination.pool, { mode: 'rw' }, (pool) =>
+        importContainer(pool, options, (sink, stop) =>
+          exportContainer(container, sink, { snapshot, signal: stop, totals: progress, notice }),
+        ),
+      );
+    });
+  const { uuid, label } = await withStatusLine(
+    context,
+    (seconds) => `Cloning: ${totalsText(progress, seconds)}${searchText(progress)}`,
+    clone,
+  ).catch(failOrInterrupt(context, `failed to clone ${source.name}`, 'clone interrupted; no container was created'));
+  reportUncarried(context, uncarried, label ?? uuid);
   context.io.print(`Successfully copied to destination container ${label ?? uuid}\n`);
   return { json: { src_pool: source.pool, src_cont: source.container, dst_pool: destination.pool, dst_cont: label ?? uuid } };
+}
+
+async function raisesRedundancy(source: Container, { rd_fac: given }: Readonly<Record<string, string>>): Promise<boolean> {
+  if (given === undefined) return false;
+  const [wanted, present] = [Number(CONTAINER_PROPERTIES.parse('rd_fac', given, 'create').value), (await source.query()).redundancyFactor];
+  if (wanted < present) throw new UsageError(`the source has rd_fac:${present}, and a clone cannot lower that; use "daos filesystem copy"`);
+  return wanted > present;
+}
+
+function reportUncarried({ io, options }: VerbContext, { objects, classes }: Uncarried, copy: string): void {
+  if (classes.size > 0)
+    io.notice(`the default object class ${[...classes].join(', ')} has too little redundancy, and was reset in the copy`);
+  for (const oid of objects) io.notice(`object ${oid} not copied: it has no path or name, and its ID cannot have more redundancy`);
+  if (objects.size === 0 || options.ignoreUnsupported === true) return;
+  throw new Error(
+    `container ${copy} was created without ${objects.size} ${objects.size === 1 ? 'object' : 'objects'}; --ignore-unsupported accepts that`,
+  );
 }
 
 function sourceOf(context: VerbContext, text: string): ContainerTarget {

@@ -1,8 +1,9 @@
+import type { Progress, Totals } from '@daos/archive/internal';
+import type { Container } from '@daos/client';
 import { ContextError, formatBytes } from '@daos/control';
 import { InterruptedError, UsageError, type VerbContext } from '@daos/control/cli';
 
 import type { ReadProgress } from '../../archive/archive_file.js';
-import type { Totals } from '../../archive/records.js';
 
 /** A rate over less time is meaningless. */
 const RATE_SECONDS_MIN = 1;
@@ -23,6 +24,18 @@ export function failOrInterrupt(context: VerbContext, failure: string, interrupt
     if (context.signal.aborted) throw new InterruptedError(interruption);
     throw error instanceof UsageError ? error : new ContextError(failure, error);
   };
+}
+
+/** `, 5000 directory entries searched`, once that has begun. */
+export function searchText({ searched }: Pick<Progress, 'searched'>): string {
+  return searched ? `, ${searched} directory entries searched` : '';
+}
+
+/** For a command that copies one snapshot. */
+export async function noticeOtherSnapshots({ io, signal }: VerbContext, container: Container, name: string): Promise<void> {
+  const others = (await container.listSnapshots({ signal })).length - 1;
+  if (others > 0)
+    io.notice(`${others} other ${others === 1 ? 'snapshot' : 'snapshots'} of container ${name} not copied; --epc selects one`);
 }
 
 function rateText(bytes: number, seconds: number): string {

@@ -4,7 +4,7 @@ import type { CliOption, CliVerb } from '@daos/control/cli';
 import { CONTAINER_ARGUMENTS, PATH_OPTION, POOL_ARGUMENT } from '../../arguments.js';
 import { createProperties, epoch } from '../flags.js';
 
-/** Other properties describe the contents: `rd_fac`, for one, is part of the object IDs. */
+/** Other properties describe the contents: `rd_fac`, for one, is part of the object IDs, which only a clone can replace. */
 const REPLACEABLE = ['cksum', 'cksum_size', 'srv_cksum', 'ec_cell_sz', 'rd_lvl'];
 
 const SNAPSHOT_NAME: CliOption = { flags: '--snap <name>', description: 'name of an existing snapshot, instead of its epoch' };
@@ -15,12 +15,13 @@ const SNAPSHOT: CliOption = {
   typeName: 'main.EpochFlag',
 };
 const INPUT: CliOption = { flags: '-f, --file <path>', description: 'the archive, or - for standard input', required: true };
-const PROPERTIES: CliOption = {
-  flags: '--properties <list>',
-  description: `properties that differ from the original, key:val[,key:val...]: ${REPLACEABLE.join(', ')}`,
-  parse: replacedProperties,
-  typeName: 'main.CreatePropertiesFlag',
+const CHAIN: CliOption = {
+  flags: '-f, --file <path>',
+  description: 'a full archive; repeat the option for each of its increments, in their order',
+  required: true,
+  repeatable: true,
 };
+const ARCHIVED_PATHS = [{ name: 'path in the container', repeatable: true }];
 
 export const BACKUP: CliVerb = {
   name: 'backup',
@@ -30,6 +31,7 @@ export const BACKUP: CliVerb = {
     { flags: '-f, --file <path>', description: 'the archive, or - for standard output', required: true },
     SNAPSHOT,
     SNAPSHOT_NAME,
+    { flags: '--since <snapshot>', description: 'write only the changes since this snapshot, by name or epoch' },
     { flags: '--force', description: 'replace an existing file' },
   ],
   args: CONTAINER_ARGUMENTS,
@@ -58,15 +60,21 @@ export const CLONE: CliVerb = {
     { flags: '-D, --dst <path>', description: 'destination: daos://pool[/label]', required: true },
     SNAPSHOT,
     SNAPSHOT_NAME,
-    PROPERTIES,
+    propertiesOption([...REPLACEABLE, 'rd_fac']),
+    { flags: '--ignore-unsupported', description: 'do not fail when a higher rd_fac leaves objects behind' },
   ],
   run: async (context) => (await import('./clone.js')).run(context),
 };
 
 export const RESTORE: CliVerb = {
   name: 'restore',
-  description: 'create a container from an archive; default label: that of the original',
-  options: [INPUT, PROPERTIES, { flags: '--take-ownership', description: 'own the new container instead of the original owner' }],
+  description: 'create a container from an archive, or apply an increment to it; default label: that of the original',
+  options: [
+    INPUT,
+    propertiesOption(REPLACEABLE),
+    { flags: '--force', description: 'before an increment, evict the writers and roll the container back to its base' },
+    { flags: '--take-ownership', description: 'own the new container instead of the original owner' },
+  ],
   args: [POOL_ARGUMENT, { name: 'label' }],
   run: async (context) => (await import('./restore.js')).run(context),
 };
@@ -78,9 +86,33 @@ export const VERIFY_BACKUP: CliVerb = {
   run: async (context) => (await import('./verify.js')).run(context),
 };
 
-function replacedProperties(text: string): Record<string, string> {
-  const props = createProperties(text);
-  const fixed = Object.keys(props).find((name) => !REPLACEABLE.includes(name));
-  if (fixed !== undefined) throw new Error(`${fixed} cannot be changed in a copy (valid: ${REPLACEABLE.join(',')})`);
-  return props;
+export const LIST_BACKUP: CliVerb = {
+  name: 'list-backup',
+  description: 'list the files in an archive; needs no running system',
+  options: [CHAIN, { flags: '-l, --long', description: 'show mode, owner, size and modification time' }],
+  args: ARCHIVED_PATHS,
+  run: async (context) => (await import('./files.js')).list(context),
+};
+
+export const EXTRACT_BACKUP: CliVerb = {
+  name: 'extract-backup',
+  description: 'copy files from an archive to this host; needs no running system',
+  options: [
+    CHAIN,
+    { flags: '-D, --dst <path>', description: 'the directory that receives them; it is created if necessary', required: true },
+    { flags: '--ignore-unsupported', description: 'do not fail when the directory cannot store an entry or attribute' },
+  ],
+  args: ARCHIVED_PATHS,
+  run: async (context) => (await import('./files.js')).extract(context),
+};
+
+function propertiesOption(valid: readonly string[]): CliOption {
+  const parse = (text: string): Record<string, string> => {
+    const props = createProperties(text);
+    const fixed = Object.keys(props).find((name) => !valid.includes(name));
+    if (fixed !== undefined) throw new Error(`${fixed} cannot be changed in a copy (valid: ${valid.join(',')})`);
+    return props;
+  };
+  const description = `properties that differ from the original, key:val[,key:val...]: ${valid.join(', ')}`;
+  return { flags: '--properties <list>', description, parse, typeName: 'main.CreatePropertiesFlag' };
 }

@@ -8,7 +8,7 @@ import { Batches, finalFailure } from './batch/batches.js';
 import { CopyError, SourceGone, attempt, errnoError, isHopeless } from './copy_error.js';
 import { DfsFolder, creationMode } from './dfs_folder.js';
 import { FileCopier } from './file_copier.js';
-import { pathOf, SELF, type TreeFolder, type TreeNode } from './folder.js';
+import { SELF, pathOf, type SourceFolder, type TreeFolder, type TreeNode } from './folder.js';
 import { HardLinks } from './hard_links.js';
 import { Metadata, type MetadataOptions } from './metadata.js';
 
@@ -40,7 +40,7 @@ export interface CopyOptions extends Omit<MetadataOptions, 'onOwnerLost'> {
 /** A target directory that waits for its contents before it gets its final mode and times. */
 interface Finish {
   readonly folder: TreeFolder;
-  readonly source: TreeFolder;
+  readonly source: SourceFolder;
   readonly parent: Finish | undefined;
   /** This copy has created it, so it holds nothing that could be overwritten. */
   readonly isNew: boolean;
@@ -53,7 +53,7 @@ interface Finish {
 
 /** An entry to copy: where it is and where it goes to. */
 interface Step {
-  readonly from: TreeFolder;
+  readonly from: SourceFolder;
   readonly node: TreeNode;
   readonly to: TreeFolder;
   readonly name: Buffer;
@@ -65,7 +65,7 @@ interface Entering {
   readonly step: Step;
   readonly existing: TreeNode | undefined;
   readonly metadata: Metadata;
-  readonly source: TreeFolder;
+  readonly source: SourceFolder;
 }
 
 /** Whether an entry is finished, or waits in a batch whose continuation finishes it. */
@@ -100,7 +100,7 @@ export class Copier {
    * Copies `node` of `from` to `name` in `to`: a file, a symlink, or a folder with all that it holds. Resolves once nothing
    * is under way any more; `stats` tells how it went. Rejects with the signal's reason.
    */
-  async copy(from: TreeFolder, node: TreeNode, to: TreeFolder, name: Buffer): Promise<void> {
+  async copy(from: SourceFolder, node: TreeNode, to: TreeFolder, name: Buffer): Promise<void> {
     const step = { from, node, to, name, parent: undefined };
     this.made = undefined;
     if (node.kind === 'directory') await this.walk([], [step]);
@@ -109,7 +109,7 @@ export class Copier {
   }
 
   /** Copies everything in `from` into the existing folder `to`. */
-  async copyContents(from: TreeFolder, to: TreeFolder): Promise<void> {
+  async copyContents(from: SourceFolder, to: TreeFolder): Promise<void> {
     this.stats.directories++;
     this.made = (await to.node(SELF))?.identity();
     // Both belong to the caller, so nothing is left to do when it is full.
@@ -395,7 +395,7 @@ export class Copier {
 }
 
 /** Runs a step that needs an entry of the source: when it fails because the entry is gone, that is told as such. */
-async function ofSource<T>(what: string, from: TreeFolder, node: TreeNode, step: () => Promise<T>): Promise<T> {
+async function ofSource<T>(what: string, from: SourceFolder, node: TreeNode, step: () => Promise<T>): Promise<T> {
   try {
     return await step();
   } catch (error) {

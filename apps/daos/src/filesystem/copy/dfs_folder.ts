@@ -1,4 +1,3 @@
-import { objectIdToString } from '@daos/common';
 import {
   DfsDirectory,
   DfsError,
@@ -18,13 +17,13 @@ import {
 import { encodeByteText } from '@daos/gurt';
 
 import { entryAt, followPath } from '../entries.js';
-import { currentUmask, PERMISSION_BITS, S_ISGID } from '../file_mode.js';
-import { objectIdentity, type Identity } from '../identity.js';
+import { currentUmask, S_ISGID } from '../file_mode.js';
+import { objectIdentity, volumeOfMount, type Identity } from '../identity.js';
 import { ACCESS_ACL_XATTR, isAclXattr } from './access.js';
 import {
-  kindOf,
-  pathOf,
   SELF,
+  nodeOfInode,
+  pathOf,
   type FolderEntry,
   type ModePolicy,
   type SourceFile,
@@ -83,7 +82,7 @@ export class DfsFolder implements TreeFolder {
   async referent(name: Buffer): Promise<Identity | undefined> {
     try {
       const { inode } = await entryAt(this.files, await followPath(this.files, pathOf(this, name)));
-      return objectIdentity(this.files.container.uuid, inode.oid);
+      return objectIdentity(volumeOfMount(this.files), inode.oid);
     } catch (error) {
       if (isDfsError(error, 'ENOENT', 'ENOTDIR', 'ELOOP')) return undefined;
       throw error;
@@ -254,24 +253,7 @@ export class DfsFolder implements TreeFolder {
   }
 
   private nodeOf(name: Buffer, inode: Inode, listed?: DirectoryEntryWithContent): DfsNode {
-    const { mode, uid, gid, oid, rdev = 0, linkCount = 1 } = inode;
-    const { uuid } = this.files.container;
-    const hardLinks = linkCount > 1 ? { key: `${uuid}/${objectIdToString(oid)}`, count: linkCount } : undefined;
-    const identity = (): Identity => objectIdentity(uuid, oid);
-    return {
-      name,
-      kind: kindOf(mode),
-      type: mode & S_IFMT,
-      mode: mode & PERMISSION_BITS,
-      uid,
-      gid,
-      rdev,
-      size: undefined,
-      hardLinks,
-      identity,
-      inode,
-      listed,
-    };
+    return Object.assign(nodeOfInode(volumeOfMount(this.files), name, inode), { inode, listed });
   }
 }
 

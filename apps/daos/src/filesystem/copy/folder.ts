@@ -1,8 +1,9 @@
-import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG } from '@daos/dfs';
+import { objectIdToString } from '@daos/common';
+import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, type Inode } from '@daos/dfs';
 import { decodeByteText } from '@daos/gurt';
 
 import { pathBelow } from '../../place.js';
-import type { Identity } from '../identity.js';
+import { objectIdentity, type Identity } from '../identity.js';
 
 export type NodeKind = 'file' | 'directory' | 'symlink' | 'special';
 
@@ -65,8 +66,8 @@ export interface TargetFile {
   close(): Promise<void>;
 }
 
-/** One directory of a tree to copy from or to: on this host or in a container. */
-export interface TreeFolder {
+/** One directory of a tree to copy from. */
+export interface SourceFolder {
   /** Absolute in its tree, as byte text. */
   readonly path: string;
   /** `willRead`: the entries are about to be copied, so small files may be read with the listing. */
@@ -75,7 +76,7 @@ export interface TreeFolder {
   node(name: Buffer): Promise<TreeNode | undefined>;
   /** The identity of what a symlink leads to; undefined when it leads nowhere. */
   referent(name: Buffer): Promise<Identity | undefined>;
-  openFolder(node: TreeNode): Promise<TreeFolder>;
+  openFolder(node: TreeNode): Promise<SourceFolder>;
   openSource(node: TreeNode): Promise<SourceFile>;
   readLink(node: TreeNode): Promise<Buffer>;
   /** Unix nanoseconds. */
@@ -84,6 +85,12 @@ export interface TreeFolder {
   readXattrs(node: TreeNode): Promise<ReadonlyMap<string, Uint8Array>>;
   /** Only the ACLs among them. */
   readAcls(node: TreeNode): Promise<ReadonlyMap<string, Uint8Array>>;
+  close(): Promise<void>;
+}
+
+/** One to copy from or to: on this host or in a container. */
+export interface TreeFolder extends SourceFolder {
+  openFolder(node: TreeNode): Promise<TreeFolder>;
   /** Stores a whole small file; an existing one is overwritten. */
   storeFile(name: Buffer, data: Uint8Array, mode: number, policy: ModePolicy): Promise<void>;
   /** Creates a file, or truncates an existing one, for writing. */
@@ -106,11 +113,17 @@ export interface TreeFolder {
   writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]>;
   /** Removes an entry that is not a directory. */
   remove(name: Buffer): Promise<void>;
-  close(): Promise<void>;
 }
 
-export function pathOf(folder: TreeFolder, name: Buffer): string {
+export function pathOf(folder: SourceFolder, name: Buffer): string {
   return name.equals(SELF) ? folder.path : pathBelow(folder.path, decodeByteText(name));
+}
+
+/** `volume`: see `Identity`. */
+export function nodeOfInode(volume: string, name: Buffer, { mode, uid, gid, oid, rdev = 0, linkCount = 1 }: Inode): TreeNode {
+  const hardLinks = linkCount > 1 ? { key: `${volume}/${objectIdToString(oid)}`, count: linkCount } : undefined;
+  const identity = (): Identity => objectIdentity(volume, oid);
+  return { name, kind: kindOf(mode), type: mode & S_IFMT, mode: mode & ~S_IFMT, uid, gid, rdev, size: undefined, hardLinks, identity };
 }
 
 export function kindOf(mode: number): NodeKind {

@@ -4,7 +4,7 @@ import { LINK_XATTR } from '@daos/dfs/links';
 import { SET_ID_BITS } from '../file_mode.js';
 import { ACCESS_ACL_XATTR, isAclXattr, modeForOtherGroup, modeForOwner, modeWithoutAcl } from './access.js';
 import { creationMode } from './dfs_folder.js';
-import { pathOf, type ModePolicy, type NodeKind, type TreeFolder, type TreeNode } from './folder.js';
+import { pathOf, type ModePolicy, type NodeKind, type SourceFolder, type TreeFolder, type TreeNode } from './folder.js';
 
 /** What the owner needs to fill a directory. */
 const FILL_BITS = 0o700;
@@ -41,7 +41,7 @@ export class Metadata {
     private readonly mtimeNs: bigint | undefined,
   ) {}
 
-  static async read(from: TreeFolder, node: TreeNode, options: MetadataOptions): Promise<Metadata> {
+  static async read(from: SourceFolder, node: TreeNode, options: MetadataOptions): Promise<Metadata> {
     const isAll = options.preserved === 'all';
     const [xattrs, mtimeNs] = await Promise.all([
       isAll || options.copiesXattrs ? from.readXattrs(node) : from.readAcls(node),

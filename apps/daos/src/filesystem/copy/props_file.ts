@@ -1,12 +1,11 @@
 // The file of `--preserve-props` is an archive without objects.
+import { exportContainer, type ArchiveRecord } from '@daos/archive/internal';
 import type { Container } from '@daos/client';
 import { ContextError } from '@daos/control';
 import type { VerbContext } from '@daos/control/cli';
 import type { DfsContCreateOptions } from '@daos/dfs';
 
 import { readArchiveFile, writeArchiveFile } from '../../archive/archive_file.js';
-import { exportContainer } from '../../archive/export_container.js';
-import type { ArchiveRecord } from '../../archive/records.js';
 import { optionsFrom } from './container_model.js';
 
 export async function savePropsFile({ signal, io }: VerbContext, container: Container, path: string): Promise<void> {

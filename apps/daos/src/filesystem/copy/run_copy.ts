@@ -4,10 +4,11 @@ import { InterruptedError, type VerbContext } from '@daos/control/cli';
 import { encodeByteText } from '@daos/gurt';
 
 import { isDaosUri } from '../../daos_uri.js';
-import { followsLast, lastName, namesDirectory, pathBelow, splitPath } from '../../place.js';
+import { followsLast, lastName, namesDirectory, pathBelow, resolvePlace, splitPath } from '../../place.js';
 import { withDaos } from '../../session.js';
 import { StatusLine } from '../../status_line.js';
 import { isSameFile, type Identity } from '../identity.js';
+import { snapOption } from '../mounts.js';
 import { Census } from './census.js';
 import { optionsLike } from './container_model.js';
 import { Copier, type CopyStats } from './copier.js';
@@ -55,7 +56,7 @@ interface Source {
  */
 export async function runCopy(context: VerbContext, request: CopyRequest): Promise<CopyReport> {
   const isLocal = [...request.sources, request.dst].every((text) => !containerPlaceOf(text));
-  if (isLocal) return new CopyRun(context, request, undefined).run();
+  if (isLocal && snapOption(context) === undefined) return new CopyRun(context, request, undefined).run();
   return withDaos(context, (daos) => new CopyRun(context, request, daos).run());
 }
 
@@ -153,9 +154,10 @@ class CopyRun {
   }
 
   private async open(text: string, options: Pick<DaosEndOptions, 'role' | 'model'>): Promise<TreeEnd> {
-    const place = containerPlaceOf(text);
+    const snap = options.role === 'source' ? snapOption(this.context) : undefined;
+    const place = snap === undefined ? containerPlaceOf(text) : resolvePlace(text, 'entry');
     if (!place || !this.daos) return attempt('Failed to stat', text, async () => localEnd(text));
-    return daosEnd(this.daos, place, { ...options, signal: this.context.signal, mayCreate: this.request.mayCreate });
+    return daosEnd(this.daos, place, { ...options, snap, signal: this.context.signal, mayCreate: this.request.mayCreate });
   }
 
   private findSource(end: TreeEnd, text: string): Promise<Source> {

@@ -5,6 +5,7 @@ import { dfsContCreate, dfsMount, type Dfs, type DfsContCreateOptions } from '@d
 import { physicalPath } from '@daos/dfs/links';
 import { encodeByteText } from '@daos/gurt';
 
+import { findSnapshot } from '../../container/at_snapshot.js';
 import { isDaosUri, type DaosUri } from '../../daos_uri.js';
 import { resolvePlace, type Place } from '../../place.js';
 import { connectPool } from '../../session.js';
@@ -83,6 +84,8 @@ export class ConnectError extends Error {
 export interface DaosEndOptions {
   readonly role: 'source' | 'destination';
   readonly signal: AbortSignal;
+  /** As a source: the snapshot to read. */
+  readonly snap?: string | undefined;
   /** As a target: a container that is missing is made when it is named by a label. */
   readonly mayCreate: boolean;
   /** What a container that is made is like. */
@@ -99,7 +102,8 @@ export async function daosEnd(daos: Daos, uri: Place, options: DaosEndOptions): 
     const opened = await step(`failed to open ${role} container`, () => openContainer(pool, uri, options));
     container = opened.container;
     const open = container;
-    const mount = await step(`dfs_mount on ${role} failed`, () => dfsMount(open, mountOptions(uri, mode)));
+    const at = options.snap === undefined ? {} : { snapshot: await findSnapshot(open, options.snap, signal) };
+    const mount = await step(`dfs_mount on ${role} failed`, () => dfsMount(open, { ...mountOptions(uri, mode), ...at }));
     return new ContainerEnd(uri, pool, open, mount, opened.created);
   } catch (error) {
     await container?.close();

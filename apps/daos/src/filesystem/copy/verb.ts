@@ -16,6 +16,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   if (src === '-' || dst === '-') return (await import('../stream.js')).copyStream(context, src, dst);
   const failed = (error: unknown): never => {
     if (error instanceof ContextError && propsFile !== undefined) throw error;
+    if (context.options.snap !== undefined && !(error instanceof CopyError || error instanceof ConnectError)) throw error;
     const status = daosErrorOf(error);
     if (error instanceof CopyError || error instanceof ConnectError) context.io.error(error.message);
     context.io.error(`fs copy failed${error instanceof ConnectError ? ' to connect' : ''}: ${reasonText(status)}`);

@@ -1,10 +1,11 @@
 import type { Container, DaosObject, Tx } from '@daos/client';
+import type { ChangedObject } from '@daos/client/internal';
 import { DaosError, objectIdToString, objectIdType, objectTypeIsArray, type ObjectId, type Recx } from '@daos/common';
 import { Semaphore, forEachLimit } from '@daos/gurt';
 
-import { ByteBudget } from './byte_budget.js';
-import { FailureScope } from './failure_scope.js';
-import { recordCount, type RecordSink, type Totals, type ValueKey, type ValueRecord } from './records.js';
+import { ByteBudget } from '../byte_budget.js';
+import { FailureScope } from '../failure_scope.js';
+import { recordCount, type RecordSink, type Totals, type ValueKey, type ValueRecord } from '../records.js';
 
 const OBJECTS_IN_FLIGHT = 32;
 /** Of all objects together, so that one large object is read as fast as many small ones. */
@@ -23,7 +24,7 @@ interface Item {
   readonly dkey?: Uint8Array;
 }
 
-/** Reads every value of every object in a snapshot. It reads as applications do, so redundancy and placement leave no trace. */
+/** Reads the values of objects in a snapshot. It reads as applications do, so redundancy and placement leave no trace. */
 export class ObjectExporter {
   private readonly dkeySlots = new Semaphore(DKEYS_IN_FLIGHT);
   private readonly batchSlots = new Semaphore(BATCHES_IN_FLIGHT);
@@ -42,9 +43,22 @@ export class ObjectExporter {
     this.options = { signal: this.scope.signal };
   }
 
-  run(): Promise<void> {
+  /** The dkeys and objects that have changed, as far as they exist in the snapshot. */
+  async changes(changed: readonly ChangedObject[]): Promise<void> {
+    const { scope, container, snapshot: at } = this;
+    await this.objects(changed.flatMap(({ oid, dkeys }) => (dkeys ? [] : oid)));
+    const items = changed.flatMap(({ oid, dkeys = [] }) => dkeys.map((dkey) => ({ oid, dkey })));
+    const rest = this.exportSmall(items, (item) => item);
+    await scope.run(() =>
+      forEachLimit(rest, DKEYS_IN_FLIGHT, ({ oid, dkey }) =>
+        scope.run(() => this.exportDkey(container.objOpen(oid, { mode: 'ro', at }), dkey)),
+      ),
+    );
+    this.totals.objects += changed.filter(({ dkeys }) => dkeys).length;
+  }
+
+  objects(oids: AsyncIterable<ObjectId> | Iterable<ObjectId>): Promise<void> {
     const { scope } = this;
-    const oids = this.container.objects({ ...this.options, tx: this.snapshot });
     const rest = this.exportSmall(oids, (oid) => ({ oid }));
     return scope.run(() => forEachLimit(rest, OBJECTS_IN_FLIGHT, (oid) => scope.run(() => this.exportObject(oid))));
   }
@@ -59,7 +73,7 @@ export class ObjectExporter {
   }
 
   /** Exports the small ones of objects or dkeys, many per request, and yields the others. */
-  private async *exportSmall<T>(all: AsyncIterable<T>, itemOf: (one: T) => Item): AsyncGenerator<T> {
+  private async *exportSmall<T>(all: AsyncIterable<T> | Iterable<T>, itemOf: (one: T) => Item): AsyncGenerator<T> {
     const restOf = async (batch: T[]): Promise<T[]> => {
       const isDone = await this.batchSlots.run(() => this.scope.run(() => this.exportBatch(batch.map(itemOf))));
       return batch.filter((_, i) => !isDone[i]);

@@ -1,10 +1,10 @@
-// The records of archive version 1 (docs/reference/archive-format.md). Archives are kept for years: a change here needs a new version.
+// The records of archives (docs/reference/archive-format.md). Archives are kept for years: a change here needs a new version.
 import { f, messageCodec } from '@daos/cart';
 import type { PropValue } from '@daos/client';
 import { DaosError } from '@daos/common';
 import { splitTime } from '@daos/dfs';
 
-import { recordCount, type ArchiveRecord } from './records.js';
+import { recordCount, type ArchiveRecord } from '../records.js';
 
 /** A record as it is framed. Only `body` is MessagePack, so that values are never copied by the codec. */
 export interface EncodedRecord {
@@ -13,14 +13,29 @@ export interface EncodedRecord {
   readonly data: Uint8Array;
 }
 
-const RecordType = { container: 1, attribute: 2, single: 3, extents: 4, times: 5, end: 6 } as const;
+const RecordType = {
+  container: 1,
+  attribute: 2,
+  single: 3,
+  extents: 4,
+  times: 5,
+  end: 6,
+  chainedContainer: 7,
+  punch: 8,
+  epochs: 9,
+} as const;
 
 const PROPERTY = f.struct({ name: f.str, number: f.nullable(f.u64), text: f.nullable(f.str), list: f.nullable(f.array(f.str)) });
 const KEY = { oid: f.oid, dkey: f.bytes, akey: f.bytes };
 /** `seconds` is signed, in two's complement. */
 const TIME = f.struct({ seconds: f.u64, nanoseconds: f.u32 });
 
-const CONTAINER = messageCodec({ uuid: f.uuid, label: f.nullable(f.str), snapshot: f.nullable(f.u64), props: f.array(PROPERTY) });
+const DESCRIPTION = { uuid: f.uuid, label: f.nullable(f.str), snapshot: f.nullable(f.u64), props: f.array(PROPERTY) };
+
+const CONTAINER = messageCodec(DESCRIPTION);
+const CHAINED_CONTAINER = messageCodec({ ...DESCRIPTION, since: f.nullable(f.u64), isKept: f.bool });
+const PUNCH = messageCodec({ oid: f.oid, dkey: f.nullable(f.bytes), isLive: f.bool });
+const EPOCHS = messageCodec({ objects: f.array(f.struct({ oid: f.oid, epoch: f.u64 })) });
 const ATTRIBUTE = messageCodec({ name: f.str });
 const SINGLE = messageCodec(KEY);
 const EXTENTS = messageCodec({ ...KEY, recordSize: f.u32, recxs: f.array(f.struct({ idx: f.u64, nr: f.u64 })) });
@@ -43,7 +58,8 @@ interface StoredTime {
 }
 
 export function encodeRecord(record: ArchiveRecord): EncodedRecord {
-  return { type: RecordType[record.kind], body: encodeBody(record), data: 'data' in record ? record.data : NO_DATA };
+  const type = RecordType[record.kind === 'container' && record.chain ? 'chainedContainer' : record.kind];
+  return { type, body: encodeBody(record), data: 'data' in record ? record.data : NO_DATA };
 }
 
 /** Throws a `DaosError` for an unknown type, a malformed body, or data of the wrong length. */
@@ -56,8 +72,14 @@ export function decodeRecord({ type, body, data }: EncodedRecord): ArchiveRecord
 
 function encodeBody(record: ArchiveRecord): Uint8Array {
   switch (record.kind) {
-    case 'container':
-      return CONTAINER.encode({ ...record, props: Object.entries(record.props).map(([name, value]) => encodeProperty(name, value)) });
+    case 'container': {
+      const fields = { ...record, props: Object.entries(record.props).map(([name, value]) => encodeProperty(name, value)) };
+      return record.chain ? CHAINED_CONTAINER.encode({ ...fields, ...record.chain }) : CONTAINER.encode(fields);
+    }
+    case 'punch':
+      return PUNCH.encode(record);
+    case 'epochs':
+      return EPOCHS.encode(record);
     case 'attribute':
       return ATTRIBUTE.encode(record);
     case 'single':
@@ -85,6 +107,14 @@ function decodeBody(type: number, body: Uint8Array, data: Uint8Array): ArchiveRe
       const { uuid, label, snapshot, props } = CONTAINER.decode(body);
       return { kind: 'container', uuid, label, snapshot, props: Object.fromEntries(props.map(decodeProperty)) };
     }
+    case RecordType.chainedContainer: {
+      const { uuid, label, snapshot, props, ...chain } = CHAINED_CONTAINER.decode(body);
+      return { kind: 'container', uuid, label, snapshot, props: Object.fromEntries(props.map(decodeProperty)), chain };
+    }
+    case RecordType.punch:
+      return { kind: 'punch', ...PUNCH.decode(body) };
+    case RecordType.epochs:
+      return { kind: 'epochs', ...EPOCHS.decode(body) };
     case RecordType.attribute:
       return { kind: 'attribute', ...ATTRIBUTE.decode(body), data };
     case RecordType.single:

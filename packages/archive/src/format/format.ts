@@ -5,11 +5,11 @@ import { createHash } from 'node:crypto';
 import { DaosError, isDaosError } from '@daos/common';
 
 import { decodeRecord, encodeRecord, type EncodedRecord } from './record_codec.js';
-import type { ArchiveRecord, RecordSink } from './records.js';
+import type { ArchiveRecord, RecordSink } from '../records.js';
 
 /** As in PNG, the first and last bytes reveal a transfer in text mode. */
 const MAGIC = Buffer.from('\x89DAOSARC\r\n\x1a\n', 'latin1');
-const VERSION = 1;
+const VERSIONS = [1, 2];
 const PREAMBLE_BYTES = MAGIC.length + 4;
 /** Type (1 byte), length of the body (4), length of the data (4). */
 const HEADER_BYTES = 9;
@@ -21,17 +21,30 @@ const DATA_BYTES_MAX = 64 * 1024 * 1024;
 const WRITE_BYTES = 256 * 1024;
 
 /** Records appear in the order of these numbers. */
-const SECTIONS: Readonly<Record<ArchiveRecord['kind'], number>> = { container: 0, attribute: 1, single: 2, extents: 2, times: 3, end: 4 };
+const SECTIONS: Readonly<Record<ArchiveRecord['kind'], number>> = {
+  container: 0,
+  attribute: 1,
+  punch: 2,
+  single: 3,
+  extents: 3,
+  times: 4,
+  epochs: 4,
+  end: 5,
+};
 
 /** A sink that writes an archive. `write` is called once at a time, and has received everything when the `end` record resolves. */
 export function archiveWriter(write: (bytes: Uint8Array) => Promise<void>): RecordSink {
-  const preamble = Buffer.alloc(PREAMBLE_BYTES);
-  preamble.writeUInt32LE(VERSION, MAGIC.copy(preamble));
-  let digest = digestOf([preamble]);
-  let pending: Uint8Array[] = [preamble];
+  let digest: Buffer | undefined;
+  let pending: Uint8Array[] = [];
   let pendingBytes = 0;
   let written = Promise.resolve();
   return (record) => {
+    if (!digest) {
+      const preamble = Buffer.alloc(PREAMBLE_BYTES);
+      preamble.writeUInt32LE('chain' in record ? 2 : 1, MAGIC.copy(preamble));
+      pending.push(preamble);
+      digest = digestOf(pending);
+    }
     const { type, body, data } = encodeRecord(record);
     const header = Buffer.alloc(HEADER_BYTES, type);
     header.writeUInt32LE(body.length, 1);
@@ -48,11 +61,14 @@ export function archiveWriter(write: (bytes: Uint8Array) => Promise<void>): Reco
   };
 }
 
+/** `dataOffset`: where the record's data begins in the archive. */
+export type ArchiveSink = (record: ArchiveRecord, dataOffset: number) => Promise<void>;
+
 /**
  * Passes the records of an archive to a sink, each after its checksum has been verified, and `end` only if the input ends there. Throws
  * DER_DF_INVAL for input that is not an archive, is truncated or is malformed, DER_DF_INCOMPT for another version, and DER_CSUM for damage.
  */
-export async function readArchive(input: AsyncIterable<Uint8Array>, sink: RecordSink): Promise<void> {
+export async function readArchive(input: AsyncIterable<Uint8Array>, sink: ArchiveSink): Promise<void> {
   const frames = new FrameReader(input[Symbol.asyncIterator]());
   await frames.readPreamble();
   let previous: ArchiveRecord | undefined;
@@ -64,7 +80,7 @@ export async function readArchive(input: AsyncIterable<Uint8Array>, sink: Record
       : record.kind === 'container';
     if (!isInOrder) throw malformed(offset, `a record of type "${record.kind}" is out of order`);
     if (record.kind === 'end') await frames.expectEnd();
-    await sink(record);
+    await sink(record, frames.offset - DIGEST_BYTES - ('data' in record ? record.data.length : 0));
     previous = record;
   } while (previous.kind !== 'end');
 }
@@ -84,10 +100,10 @@ class FrameReader {
       throw new DaosError('DF_INVAL', 'not a container archive; decompress it first if it is compressed');
     }
     const version = await this.take(PREAMBLE_BYTES - MAGIC.length);
-    if (version.readUInt32LE() !== VERSION) {
+    if (!VERSIONS.includes(version.readUInt32LE())) {
       throw new DaosError(
         'DF_INCOMPT',
-        `the archive has version ${version.readUInt32LE()} and this release reads ${VERSION}; upgrade daos`,
+        `the archive has version ${version.readUInt32LE()} and this release reads ${VERSIONS.join(' and ')}; upgrade daos`,
       );
     }
     this.digest = digestOf([magic, version]);

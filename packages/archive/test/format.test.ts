@@ -5,13 +5,13 @@ import { isDaosError, uuidFromBytes } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
 import { forSeeds, seedsOf } from '@daos/gurt/testing';
 
-import { ByteBudget } from '../src/archive/byte_budget.js';
-import { archiveWriter, readArchive } from '../src/archive/format.js';
-import { recordCount, type ArchiveRecord } from '../src/archive/records.js';
+import { ByteBudget } from '../src/byte_budget.js';
+import { archiveWriter, readArchive } from '../src/format/format.js';
+import { recordCount, type ArchiveRecord } from '../src/records.js';
 
 const PREAMBLE_BYTES = 16;
 const DIGEST_BYTES = 32;
-const SEEDS = seedsOf('archive_format', 40);
+const SEEDS = seedsOf('format', 40);
 
 function randomRecords(random: Random): ArchiveRecord[] {
   const some = <T>(most: number, make: () => T): T[] => Array.from({ length: random.below(most + 1) }, make);
@@ -29,9 +29,18 @@ function randomRecords(random: Random): ArchiveRecord[] {
   const props = { alloc_oid: u64(), owner: 'zoë@', acl: some(2, () => 'A::OWNER@:rw') };
   const entry = () => ({ name: random.bytes(9), oid: oid(), mtimeNs: time(), ctimeNs: time() });
   return [
-    { kind: 'container', uuid: uuidFromBytes(random.bytes(16)), label: some(1, () => 'home')[0], snapshot: some(1, u64)[0], props },
+    {
+      kind: 'container',
+      uuid: uuidFromBytes(random.bytes(16)),
+      label: some(1, () => 'home')[0],
+      snapshot: some(1, u64)[0],
+      props,
+      ...some(1, () => ({ chain: { since: some(1, u64)[0], isKept: random.below(2) === 0 } }))[0],
+    },
     ...some(2, (): ArchiveRecord => ({ kind: 'attribute', name: `名${random.below(9)}`, data: bytes() })),
+    ...some(2, (): ArchiveRecord => ({ kind: 'punch', oid: oid(), dkey: some(1, key)[0]?.dkey, isLive: random.below(2) === 0 })),
     ...some(8, value),
+    ...some(2, (): ArchiveRecord => ({ kind: 'epochs', objects: some(3, () => ({ oid: oid(), epoch: u64() })) })),
     ...some(2, (): ArchiveRecord => ({ kind: 'times', directory: oid(), entries: some(3, entry) })),
     { kind: 'end', objects: random.below(1000), bytes: random.below(2 ** 32) * 1000 },
   ];
@@ -156,8 +165,8 @@ describe('an archive', () => {
 
   it('is told from other files, and from later versions', async () => {
     const later = await write(randomRecords(seededRandom(1)));
-    later.writeUInt32LE(2, 12);
-    expect((await read(later)).error).toContain('the archive has version 2');
+    later.writeUInt32LE(3, 12);
+    expect((await read(later)).error).toContain('the archive has version 3');
     expect((await read(Buffer.from('text'))).error).toContain('not a container archive');
     expect((await read(Buffer.alloc(0))).error).toContain('the archive is empty');
   });
@@ -170,6 +179,13 @@ describe('an archive', () => {
     expect(new Set(records.map(({ kind }) => kind))).toEqual(new Set(['container', 'attribute', 'single', 'extents', 'times', 'end']));
     expect(records[0]).toMatchObject({ label: 'frozen', props: { layout_type: 1n, cksum: 3n, acl: ['A::OWNER@:rwdtTaAo', 'A::bob@:rt'] } });
     expect(plain(records[1])).toEqual(plain({ kind: 'attribute', name: 'project', data: Buffer.from('apollo') }));
+    expect((await write(records)).equals(archive)).toBe(true);
+  });
+
+  it.each(['version2', 'version2_increment'])('%s is still read, and written the same way', async (name) => {
+    const archive = readFileSync(new URL(`../../test/frozen/${name}.daosarc`, import.meta.url));
+    const { records } = await read(archive);
+    expect(records[0]).toMatchObject({ label: 'frozen', chain: { isKept: true } });
     expect((await write(records)).equals(archive)).toBe(true);
   });
 });

@@ -1,9 +1,10 @@
-import type { Container, Tx, UpdateIod } from '@daos/client';
-import { objectIdClass, objectIdType, type ObjectId } from '@daos/common';
+import type { Container, Transaction, Tx, UpdateIod } from '@daos/client';
+import { isDaosError, objectIdClass, objectIdType, type ObjectId } from '@daos/common';
+import { markAlive } from '@daos/dfs/internal';
 
-import { ByteBudget } from './byte_budget.js';
-import type { FailureScope } from './failure_scope.js';
-import type { ValueRecord } from './records.js';
+import { ByteBudget } from '../byte_budget.js';
+import type { FailureScope } from '../failure_scope.js';
+import type { PunchRecord, ValueRecord } from '../records.js';
 
 const BYTES_IN_FLIGHT = 32 * 1024 * 1024;
 /** A request counts as at least this much, which bounds the number of requests in flight. */
@@ -14,12 +15,14 @@ const SMALL_BYTES = 64 * 1024;
 const BATCH_BYTES = 1024 * 1024;
 const BATCH_RECORDS = 128;
 const RECX_BYTES = 16;
+/** What the punch of an object counts as, which may involve all targets. */
+const OBJECT_PUNCH_BYTES = 16 * 1024;
 
-/** Stores values concurrently. A failure is reported to the scope, and thrown by the next call. */
+/** Stores values and punches concurrently, in any order. A failure is reported to the scope, and thrown by the next call. */
 export class ValueWriter {
   private readonly fitting = new Set<string>();
   private readonly budget = new ByteBudget(BYTES_IN_FLIGHT);
-  private batch: ValueRecord[] = [];
+  private batch: (ValueRecord | PunchRecord)[] = [];
   private batchBytes = 0;
 
   constructor(
@@ -28,12 +31,11 @@ export class ValueWriter {
   ) {}
 
   /** Resolves when there is memory for more; the value is stored later. */
-  async add(record: ValueRecord): Promise<void> {
+  async add(record: ValueRecord | PunchRecord): Promise<void> {
+    if (record.kind === 'punch') return this.addToBatch(record, record.dkey?.length ?? OBJECT_PUNCH_BYTES);
+    if (record.data.length === 0) return this.start(0, () => this.updateEmpty(record));
     const bytes = record.dkey.length + record.akey.length + record.data.length + ('recxs' in record ? record.recxs.length * RECX_BYTES : 0);
-    if (bytes >= SMALL_BYTES) return this.start(bytes, () => this.update(undefined, record));
-    this.batch.push(record);
-    this.batchBytes += bytes;
-    if (this.batch.length >= BATCH_RECORDS || this.batchBytes >= BATCH_BYTES) await this.startBatch();
+    return bytes >= SMALL_BYTES ? this.start(bytes, () => this.update(undefined, record)) : this.addToBatch(record, bytes);
   }
 
   /** Resolves when all values are durable. */
@@ -48,11 +50,17 @@ export class ValueWriter {
     return this.budget.drained();
   }
 
+  private async addToBatch(record: ValueRecord | PunchRecord, bytes: number): Promise<void> {
+    this.batch.push(record);
+    this.batchBytes += bytes;
+    if (this.batch.length >= BATCH_RECORDS || this.batchBytes >= BATCH_BYTES) await this.startBatch();
+  }
+
   private startBatch(): Promise<void> {
     const { batch, batchBytes } = this;
     [this.batch, this.batchBytes] = [[], 0];
-    const write = async (tx: Tx): Promise<void> => {
-      for (const record of batch) await this.update(tx, record);
+    const write = async (tx: Transaction): Promise<void> => {
+      for (const record of batch) await (record.kind === 'punch' ? this.punch(tx, record) : this.update(tx, record));
     };
     return this.start(batchBytes, () => this.container.runTx(write, { zeroCopy: true, signal: this.scope.signal }));
   }
@@ -73,6 +81,21 @@ export class ValueWriter {
         ? { akey, type: 'single', value }
         : { akey, type: 'array', recordSize: record.recordSize, recxs: record.recxs, value };
     return this.container.objOpen(oid).update(tx, dkey, [iod], { signal: this.scope.signal });
+  }
+
+  /** A reader cannot tell which kind of value an empty akey is for, and an akey that has history keeps its kind. */
+  private updateEmpty(record: ValueRecord): Promise<void> {
+    return this.update(undefined, record).catch((error: unknown) => {
+      if (!isDaosError(error, 'NO_PERM')) throw error;
+      const hole: UpdateIod = { akey: record.akey, type: 'array', recxs: [{ idx: 0n, nr: 1n }], value: null };
+      return this.container.objOpen(record.oid).update(undefined, record.dkey, [hole], { signal: this.scope.signal });
+    });
+  }
+
+  private async punch(tx: Transaction, { oid, dkey, isLive }: PunchRecord): Promise<void> {
+    const object = this.container.objOpen(oid);
+    await (dkey ? object.punchDkey(tx, dkey) : object.punch(tx));
+    if (isLive) await markAlive(tx, object);
   }
 
   /** Applies the rule for new objects: DER_INVAL for an erasure code with more shards than there are targets in service. */

@@ -1,0 +1,94 @@
+import type { Container, PropValues } from '@daos/client';
+import { listChanges } from '@daos/client/internal';
+import { CONTAINER_PROPERTIES, DaosError, isDaosError, type Epoch } from '@daos/common';
+import { isExtraProperty } from '@daos/common/internal';
+import { dfsReadTimes } from '@daos/dfs';
+import { checkSnapshots } from '@daos/dfs/internal';
+
+import { explain } from '../refusal.js';
+import { superblockOf, type ChainLink, type RecordSink, type Totals } from '../records.js';
+import { exportChanges, timesSinkOf } from './export_changes.js';
+import { ObjectExporter } from './export_objects.js';
+
+/** The label is stored separately, the ACL needs its own permission, and the others describe the pool that holds the container. */
+const OTHER_PROPERTIES = ['label', 'acl', 'status', 'global_version', 'obj_version'];
+
+export interface ExportOptions {
+  /** Undefined: properties and attributes only. */
+  readonly snapshot: Epoch | undefined;
+  /** Default: all objects, and no increment can follow. */
+  readonly chain?: ChainLink;
+  readonly signal: AbortSignal;
+  readonly notice: (text: string) => void;
+  /** Updated as the export proceeds. */
+  readonly totals: Totals;
+}
+
+/** Passes a container to a sink: its current properties and attributes, and its objects as of the snapshot. */
+export async function exportContainer(container: Container, sink: RecordSink, options: ExportOptions): Promise<void> {
+  const { snapshot, chain = { isKept: false }, signal, totals } = options;
+  if (chain.since !== undefined && chain.since >= (snapshot ?? 0n)) {
+    throw new DaosError('INVAL', 'the snapshot of --since must be older than the one that is backed up');
+  }
+  // Read after the snapshot was taken, so that `alloc_oid` covers every ID in it.
+  const props = await readProps(container, options);
+  await sink({
+    kind: 'container',
+    uuid: container.uuid,
+    label: container.label,
+    snapshot,
+    props,
+    ...(snapshot !== undefined && { chain }),
+  });
+  await exportAttributes(container, sink, signal);
+  if (snapshot !== undefined) await exportObjects(container, sink, props, { ...options, snapshot });
+  await sink({ kind: 'end', objects: totals.objects, bytes: totals.bytes });
+}
+
+async function exportObjects(
+  container: Container,
+  sink: RecordSink,
+  props: PropValues,
+  { snapshot, chain, signal, totals }: ExportOptions & { readonly snapshot: Epoch },
+): Promise<void> {
+  const [since, superblock] = [chain?.since, superblockOf(props)];
+  if (since === undefined) {
+    const at = container.txOpenSnap(snapshot);
+    await new ObjectExporter(container, at, sink, totals, signal).objects(container.objects({ signal, tx: at }));
+    if (superblock) await dfsReadTimes(superblock, { container, snapshot: at, signal, ...timesSinkOf(sink) });
+  } else {
+    const changed = await listChanges(container, since, snapshot, signal);
+    await exportChanges(container, sink, { changed, from: since, to: snapshot, superblock, signal, totals });
+  }
+  await checkSnapshots(container, [since ?? snapshot, snapshot], signal).catch(explain);
+}
+
+async function readProps(container: Container, { signal, notice }: ExportOptions): Promise<PropValues> {
+  const namesOf = (isExtra: boolean): string[] =>
+    CONTAINER_PROPERTIES.properties.flatMap(({ name, number }) => (isExtraProperty(number) === isExtra ? name : []));
+  const names = namesOf(false).filter((name) => !OTHER_PROPERTIES.includes(name));
+  const props = await container.getProps(names, { signal });
+  const acl = await container.getProps(['acl'], { signal }).catch((error: unknown) => {
+    if (!isDaosError(error, 'NO_PERM')) throw error;
+    notice(`not permitted to read the ACL of container ${container.label ?? container.uuid}; only its owner will have access to the copy`);
+    return [];
+  });
+  const ifKnown = (name: string): Promise<typeof props> =>
+    container.getProps([name], { signal }).catch((error: unknown) => {
+      if (!isDaosError(error, 'INVAL')) throw error;
+      return [];
+    });
+  const extras = (await Promise.all(namesOf(true).map(ifKnown))).flat();
+  return Object.fromEntries([...props, ...acl, ...extras.filter(({ value }) => value !== 0n)].map(({ name, value }) => [name, value]));
+}
+
+async function exportAttributes(container: Container, sink: RecordSink, signal: AbortSignal): Promise<void> {
+  for (const name of await container.listAttrs({ signal })) {
+    const [data] = await container.getAttrs([name], { signal }).catch((error: unknown) => {
+      // Attributes are not part of a snapshot: this one was deleted since the listing.
+      if (isDaosError(error, 'NONEXIST')) return [];
+      throw error;
+    });
+    if (data) await sink({ kind: 'attribute', name, data });
+  }
+}

@@ -1,0 +1,58 @@
+import type { Pool } from '@daos/client';
+import { DaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
+
+import { FailureScope } from '../failure_scope.js';
+import type { ContainerRecord, EndRecord, RecordSink } from '../records.js';
+import type { Destination, ImportOptions, Importer } from './importer.js';
+import { Increment } from './increment.js';
+import { NewContainer } from './new_container.js';
+
+/** Attributes that the S3 gateway seals for one container. */
+const S3_GRANTS = ['s3.policy', 's3.acl', 's3.lifecycle'];
+
+export interface Imported extends Destination {
+  readonly end: EndRecord;
+}
+
+/** Applies the records that `produce` passes to its sink, all or none: to a new container, or as an increment to a restored one. */
+export async function importContainer(
+  pool: Pool,
+  options: ImportOptions,
+  produce: (sink: RecordSink, signal: AbortSignal) => Promise<unknown>,
+): Promise<Imported> {
+  const scope = new FailureScope(options.signal);
+  const state: { importer?: Importer; end?: EndRecord; hasS3Grants?: boolean } = {};
+  const sink: RecordSink = async (record) => {
+    scope.signal.throwIfAborted();
+    if (record.kind === 'container') return (state.importer = importerFor(pool, record, options, scope)).begin();
+    assert(state.importer, 'the container record comes first');
+    state.hasS3Grants ||= record.kind === 'attribute' && S3_GRANTS.includes(record.name);
+    if (record.kind === 'end') state.end = record;
+    else await state.importer.apply(record);
+  };
+  try {
+    await scope.run(() => produce(sink, scope.signal));
+    assert(state.importer && state.end, 'all records were applied');
+    const destination = await state.importer.publish();
+    if (state.hasS3Grants && destination.label !== undefined) {
+      const remedy = `daos s3 reinstate ${pool.label ?? pool.uuid} ${destination.label}`;
+      options.notice(`its S3 grants and lifecycle rules are suspended, and its denials hold; to put them in force, run: ${remedy}`);
+    }
+    return { ...destination, end: state.end };
+  } catch (error) {
+    await state.importer?.discard();
+    throw error;
+  }
+}
+
+function importerFor(pool: Pool, record: ContainerRecord, options: ImportOptions, scope: FailureScope): Importer {
+  const [snapshot, since] = [record.snapshot, record.chain?.since];
+  if (snapshot === undefined) {
+    throw new DaosError('INVAL', 'the file has only properties and attributes; it is for "daos filesystem copy --preserve-props"');
+  }
+  const original = { ...record, snapshot };
+  return since === undefined
+    ? new NewContainer(pool, original, options, scope)
+    : new Increment(pool, { ...original, since }, options, scope);
+}

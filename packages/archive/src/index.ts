@@ -1,0 +1,10 @@
+// For the packages of this project only: not part of the public API.
+export { ArchivedTree, type ArchivedEntry, type ArchivedExtent } from './archived_tree.js';
+export { exportContainer } from './export/export_container.js';
+export { archiveWriter, readArchive, type ArchiveSink } from './format/format.js';
+export { importContainer, type Imported } from './import/import_container.js';
+export type { ImportOptions } from './import/importer.js';
+export { MoreRedundancy, type Uncarried } from './import/more_redundancy.js';
+export { incompleteLabel } from './import/new_container.js';
+export { rollbackContainer } from './import/rewrite.js';
+export type { ArchiveRecord, ChainLink, ContainerRecord, EndRecord, Progress, RecordSink, Totals } from './records.js';

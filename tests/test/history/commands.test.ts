@@ -1,0 +1,168 @@
+import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+
+import { beginRewrite } from '@daos/client/internal';
+import { ObjectType } from '@daos/common';
+import { dfsContCreate, dfsMount, type Dfs } from '@daos/dfs';
+
+import { TempSystem } from '../../src/index.js';
+import { Site } from './site.js';
+
+let site: Site;
+
+const withFiles = (label: string, work: (dfs: Dfs) => Promise<unknown>) =>
+  site.using(label, async (container) => {
+    await using dfs = await dfsMount(container, { posix: true });
+    await work(dfs);
+  });
+
+beforeAll(async () => {
+  site = await Site.of(await TempSystem.shared());
+  await site.temp.dmg(['pool', 'set-prop', 'tank', 'reclaim:disabled']);
+  await withFiles('home', async (dfs) => {
+    for (const path of ['/a/deep', '/old/sub', '/gone']) await dfs.mkdir(path, { recursive: true });
+    for (const path of ['/a/deep/edited', '/a/same', '/a/saved', '/a/linked', '/old/sub/file', '/gone/file'])
+      await dfs.writeFile(path, 'one');
+    await dfs.link('/a/linked', '/a/deep/second');
+    await dfs.container.setAttrs({ dropped: 'x' });
+    await dfs.container.createSnapshot({ name: 'one' });
+    await site.done('container backup tank home --snap one -f @full');
+    for (const path of ['/a/deep/edited', '/a/linked']) await dfs.truncate(path, 2n);
+    await dfs.writeFile('/a/temporary', 'two');
+    await dfs.rename('/a/temporary', '/a/saved');
+    await dfs.rename('/old', '/a/moved');
+    await dfs.remove('/gone', { force: true });
+    await dfs.writeFile('/new', Buffer.alloc(300_000, 1));
+    await dfs.container.delAttrs(['dropped']);
+    await dfs.container.createSnapshot({ name: 'two' });
+    await dfs.container.createSnapshot({ name: 'three' });
+  });
+  await site.done('container backup tank home --since one --snap two -f @second');
+  await site.done('container backup tank home --since two --snap three -f @third');
+});
+afterAll(() => site.close());
+
+describe('snapshots', () => {
+  it('are compared by paths', async () => {
+    expect((await site.done('filesystem diff tank home --since one --snap two')).replaceAll('\t', ' ').split('\n')).toEqual([
+      ...['M /', 'M /a', 'M /a/deep/edited', 'M /a/deep/second', 'M /a/linked', 'R /old -> /a/moved', 'M /a/saved'],
+      ...['- /gone', '- /gone/file', '+ /new', ''],
+    ]);
+    expect(await site.done('filesystem diff daos://tank/home/gone --since one')).toBe('-\t/gone\n-\t/gone/file\n');
+    expect(await site.done('filesystem diff tank home --since two --snap three')).toBe('');
+    expect(await site.refused('filesystem diff tank home --since two --snap one')).toContain('must be the older one');
+  });
+
+  it('are read by the file commands', async () => {
+    expect(await site.done('filesystem cat --snap one daos://tank/home/gone/file')).toBe('one');
+    expect(await site.done('filesystem ls --snap one daos://tank/home')).toBe('a\ngone\nold\n');
+    for (const verb of ['ls', 'get'])
+      expect(await site.refused(`filesystem ${verb} --snap none daos://tank/home/new`)).toContain('"none" not found');
+    expect(await site.refused('filesystem copy --snap one --src @full --dst @copy')).toContain('is not in a container');
+  });
+});
+
+describe('an increment', () => {
+  // Never regenerate the samples: they stand for the archives that users keep.
+  it('of version 2 is still restored and extracted', async () => {
+    for (const name of ['version2', 'version2_increment']) {
+      copyFileSync(new URL(`../../../../packages/archive/test/frozen/${name}.daosarc`, import.meta.url), site.path(name));
+      await site.done(`container restore tank frozen --take-ownership -f @${name}`);
+    }
+    expect(await site.snapshots('frozen')).toContain('restored.2027-01-02_033917.bcd457e1fc22');
+    expect(await site.done('filesystem cat daos://tank/frozen/d/edited')).toBe('two\n');
+    await withFiles('frozen', async (dfs) => expect((await dfs.stat('/d/edited')).mtimeNs).toBe(1798861158576996352n));
+    await site.done('container extract-backup -f @version2 -f @version2_increment --dst @thawed');
+    expect(readFileSync(site.path('thawed/d/edited'), 'utf8')).toBe('two\n');
+  });
+
+  it('is refused without its base, when damaged, and a second time', async () => {
+    expect(await site.refused('container restore tank standby -f @second')).toContain('restore the full backup first');
+    expect(await site.refused('container restore tank home -f @second')).toContain('wrong base');
+    await site.done('container restore tank standby -f @full');
+    const [before, snapshots] = [await site.dump('standby'), await site.snapshots('standby')];
+    expect(await site.refused('container restore tank standby -f @third')).toContain('wrong base');
+    writeFileSync(site.path('cut'), readFileSync(site.path('second')).subarray(0, -1));
+    expect(await site.refused('container restore tank standby -f @cut')).toContain('truncated');
+    expect([await site.dump('standby'), await site.snapshots('standby')]).toEqual([before, snapshots]);
+    await site.done('container restore tank standby -f @second');
+    expect(await site.dump('standby')).toEqual(await site.dump('home', 'two'));
+    expect(await site.using('standby', (container) => container.listAttrs())).toEqual([]);
+    expect(await site.refused('container restore tank standby -f @second')).toContain('already has this backup');
+  });
+
+  it('is refused by a modified container, unless forced, which keeps the modifications in a snapshot', async () => {
+    await site.done('container restore tank modified -f @full');
+    await withFiles('modified', (dfs) => dfs.truncate('/a/same', 1n));
+    const before = await site.dump('modified');
+    expect(await site.refused('container restore tank modified -f @second')).toContain('was modified');
+    await site.done('container restore tank modified -f @second --force');
+    expect(await site.dump('modified')).toEqual(await site.dump('home', 'two'));
+    expect(await site.dump('modified', (await site.snapshots('modified'))[1])).toEqual(before);
+  });
+
+  it('is listed and extracted only after its base', async () => {
+    expect(await site.done('container list-backup -f @full -f @second /a/moved')).toBe('/a/moved\n/a/moved/sub\n/a/moved/sub/file\n');
+    await site.done('container extract-backup -f @full -f @second --dst @out a/deep/edited');
+    expect(readFileSync(site.path('out/edited'), 'utf8')).toBe('on');
+    expect(await site.refused('container list-backup -f @second')).toContain('it is incremental');
+    expect(await site.refused('container list-backup -f @full -f @third')).toContain('does not follow');
+    expect(await site.refused('container extract-backup -f @full --dst @out /new')).toContain('no such file');
+  });
+});
+
+describe('a rollback', () => {
+  const create = async (label: string) => {
+    await dfsContCreate(site.pool, { label });
+    await site.done(`filesystem put - daos://tank/${label}/file`, 'first');
+    await site.done(`container create-snap tank ${label} --snap first`);
+    await site.done(`filesystem put - daos://tank/${label}/file`, 'second');
+  };
+
+  it('refuses open writers unless it is forced, and leaves readers open', async () => {
+    await create('open');
+    await using writer = await site.pool.contOpen('open', { mode: 'rw' });
+    await using reader = await site.pool.contOpen('open', { mode: 'ro' });
+    expect(await site.refused('container rollback tank open --snap first')).toContain('1 other client has the container open for writing');
+    await site.done('container rollback tank open --snap first --force');
+    await expect(writer.kv('late')).rejects.toMatchObject({ der: 'NO_HDL' });
+    expect(await (await dfsMount(reader)).readFile('/file', 'utf8')).toBe('first');
+  });
+
+  it('that was interrupted leaves the earlier state, read-only, until it is repeated', async () => {
+    await create('cut');
+    const before = await site.dump('cut');
+    await withFiles('cut', async (dfs) => {
+      await beginRewrite(dfs.container, 'stable', 'refuse');
+      await dfs.writeFile('/file', 'half');
+      await dfs.mkdir('/done');
+    });
+    expect(await site.dump('cut')).toEqual(before);
+    expect(await site.refused('filesystem mkdir daos://tank/cut/new')).toContain('read-only during a rollback');
+    for (const verb of ['create-snap', 'destroy-snap'])
+      expect(await site.refused(`container ${verb} tank cut --snap stable`)).toContain('during a rollback');
+    expect((await site.pool.health()).problems).toEqual([
+      expect.objectContaining({ command: expect.stringContaining('rollback tank cut --epc') }),
+    ]);
+    await site.done('container rollback tank cut --snap first');
+    expect(await site.dump('cut')).toEqual(await site.dump('cut', 'first'));
+    await site.done('filesystem copy --snap stable --src daos://tank/cut/file --dst daos://tank/cut/file');
+    expect(await site.done('filesystem cat daos://tank/cut/file')).toBe('second');
+  });
+
+  it('restores an array value that was only a hole', async () => {
+    await site.pool.contCreate({ label: 'hole' });
+    await site.using('hole', async (container) => {
+      const object = container.objOpen(container.generateOid({ hi: 0n, lo: 1n }, ObjectType.MULTI_HASHED));
+      for (const [name, value] of [
+        ['old', Buffer.of(1)],
+        ['hole', null],
+        ['new', Buffer.of(2)],
+      ] as const) {
+        await object.update(undefined, 'd', [{ akey: 'a', type: 'array', recxs: [{ idx: 0n, nr: 1n }], value }]);
+        await container.createSnapshot({ name });
+      }
+    });
+    await site.done('container rollback tank hole --snap hole');
+    expect(await site.dump('hole')).toEqual([]);
+  });
+});
