@@ -95,6 +95,9 @@ csi:
     resources:
       requests: {cpu: 10m, memory: 64Mi}
       limits: {memory: 256Mi}
+    # Pods that tolerate a taint need their volumes there, and evicting the mounter would end every mount.
+    tolerations: [{operator: Exists}]
+    updateMounter: false    # true: an upgrade also changes the mounter's pod template; see docs/operations/volumes.md
     # Of all dfuse processes of a node. There is no limit, because exceeding it would end every mount.
     mounterResources:
       requests: {cpu: 100m, memory: 256Mi}

@@ -68,6 +68,11 @@ spec:
   selector:
     matchLabels: {{- include "daos.selector" $component | nindent 6 }}
   template:
+    {{- /* "helm upgrade --wait" waits until all pods have the template, even with OnDelete. */}}
+    {{- $installed := lookup "apps/v1" "DaemonSet" .Release.Namespace (include "daos.metadata" $component | fromYaml).name }}
+    {{- if and $installed (not $csi.node.updateMounter) }}
+    {{- toYaml $installed.spec.template | nindent 4 }}
+    {{- else }}
     {{- $values := merge (dict) $csi.node (dict "priorityClassName" "system-node-critical") }}
     {{- include "daos.pod" (dict "root" . "component" "csi-mounter" "values" $values) | nindent 4 }}
       shareProcessNamespace: true
@@ -90,4 +95,5 @@ spec:
         - {name: sockets, hostPath: {path: {{ quote $sockets }}, type: DirectoryOrCreate}}
         - {name: staging, hostPath: {path: {{ quote $staging }}, type: DirectoryOrCreate}}
         - {name: tmp, emptyDir: {}}
+    {{- end }}
 {{- end }}
