@@ -223,7 +223,7 @@ describe('with two systems', () => {
       await new Promise((resolve) => stream.write(archive.subarray(0, 12 * MIB), resolve));
       expect((await labels(small)).filter((label) => !before.includes(label))).toEqual([expect.stringMatching(/^incomplete\./)]);
       child.kill('SIGINT');
-      expect(await ended).toEqual({ code: 130, stderr: 'ERROR: daos: restore interrupted; no container was created\n' });
+      expect(await ended).toEqual({ code: 130, stderr: 'ERROR: daos: restore interrupted; no container was created or changed\n' });
       stream.destroy();
     });
   });
