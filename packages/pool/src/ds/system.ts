@@ -67,6 +67,8 @@ export class PoolSystem {
   private readonly searches = new Map<Uuid, LeaderSearch>();
   /** By rank, the incarnation that was declared dead. The rank stays in the group if the system's `self_heal` lacks `exclude`. */
   private readonly deadIncarnations = new Map<number, bigint>();
+  /** Pools whose start is being retried. Some of their targets may have started. */
+  private readonly postponed = new Set<Uuid>();
   private readonly ivClasses: PoolIvClassFactory[] = [(pool) => this.propClass(pool)];
 
   constructor(readonly xs: Xstream) {
@@ -154,6 +156,9 @@ export class PoolSystem {
 
   /** The service of a pool that is on this engine, as a server calls it. */
   peer(pool: Uuid): ServicePeer {
+    if (this.postponed.has(pool) && !this.pools.has(pool)) {
+      throw new DaosError('UNREACH', `pool ${pool} has not started on rank ${this.xs.engine.rank}, because of disk errors`);
+    }
     const svcRanks = this.serviceRanks(pool);
     let search = this.searches.get(pool);
     if (!search) this.searches.set(pool, (search = new LeaderSearch(svcRanks)));
@@ -178,7 +183,8 @@ export class PoolSystem {
         raiseRas(this.xs, poolStartFailed(pool, this.pools.has(pool) ? 'replica' : 'shards', error));
         if (!isDiskTrouble(error)) continue;
         await this.xs.onTargets(ChildOp.POSTPONE, pool);
-        void this.startLater(pool);
+        this.postponed.add(pool);
+        void this.startLater(pool).finally(() => this.postponed.delete(pool));
       }
     }
   }
