@@ -112,6 +112,25 @@ describe('redundancy of containers', () => {
     expect(fixture.targets.unclean.has(under.container)).toBe(!healthy);
   });
 
+  it.each([
+    ['was', [FINISH_REBUILD, REINT], true, '919102'],
+    ['was not', [REINT], false, undefined],
+  ])('judges a failure during the failed reintegration of a target whose data %s rebuilt', async (_name, ops: MapOp[], healthy, frozen) => {
+    const { poolService } = fixture;
+    const apply = async (op: MapOp, rank: number): Promise<void> => {
+      const { map } = poolMapUpdate(poolService.map, op, [poolService.map.targetOf(rank, 0)!.id]);
+      await poolService.change(async (tx) => void poolService.replaceMap(tx, map, op, undefined));
+      fixture.replaceMap(map);
+    };
+    const { under } = await fixture.open(alice, await make(1n), RW);
+    for (const op of [EXCLUDE, ...ops]) await apply(op, 1);
+    await apply(EXCLUDE, 2);
+    await apply(MapOp.REVERT_REBUILD, 1);
+    expect(await status(under)).toMatchObject({ healthy });
+    const stored = await poolService.read((tx) => tx.lookup([], rdbStringKey('reverted_failures_v1')));
+    expect(stored && Buffer.from(stored).toString('hex')).toBe(frozen);
+  });
+
   it('is told as unclean by a query although nothing has marked it yet', async () => {
     const { under } = await fixture.open(alice, await make(0n), RW);
     const { map } = fixture.poolService;

@@ -22,10 +22,17 @@ const NEVER = Number.MAX_SAFE_INTEGER;
 /**
  * Checks whether containers whose objects survive `factor` concurrent failures of domains at a redundancy level
  * (1 rank, 2 node, 3 fault domain) have been healthy since map version `lastVersion`. Failures count as concurrent
- * when one began before the data of the other was rebuilt; drained and returning targets are no failures.
+ * when one began before the data of the other was rebuilt; drained and returning targets are no failures, nor are those whose
+ * `failSeq` is in `ignored`.
  * Throws DER_RF when more failed than the factor allows, DER_INVAL when the map has no such layer.
  */
-export function poolMapRedundancyVerify(map: PoolMap, lastVersion: number, level: number, factor: number): void {
+export function poolMapRedundancyVerify(
+  map: PoolMap,
+  lastVersion: number,
+  level: number,
+  factor: number,
+  ignored?: ReadonlySet<number>,
+): void {
   const layer = level >= ComponentType.MAX ? [] : map.domainsOf(level);
   if (layer.length === 0) throw new DaosError('INVAL', `the pool map has no layer of redundancy level ${level}`);
   if (lastVersion >= map.version) return;
@@ -33,7 +40,7 @@ export function poolMapRedundancyVerify(map: PoolMap, lastVersion: number, level
   let down = 0;
   let fresh = 0;
   for (const domain of layer) {
-    const found = failedDomain(map, domain, lastVersion);
+    const found = failedDomain(map, domain, lastVersion, ignored);
     if (!found) continue;
     failed.push(found);
     if (found.isDown) down++;
@@ -61,7 +68,7 @@ function tooMany(failed: number, factor: number): DaosError {
   return new DaosError('RF', `${failed} fault domains failed at the same time, the redundancy factor is ${factor}`);
 }
 
-function failedDomain(map: PoolMap, domain: PoolDomain, lastVersion: number): FailedDomain | undefined {
+function failedDomain(map: PoolMap, domain: PoolDomain, lastVersion: number, ignored?: ReadonlySet<number>): FailedDomain | undefined {
   const exposures: Exposure[] = [];
   let isDown = false;
   let isNew = false;
@@ -69,7 +76,7 @@ function failedDomain(map: PoolMap, domain: PoolDomain, lastVersion: number): Fa
   for (let position = domain.targetStart; position < end; position++) {
     const target = map.targets[position];
     const exposure = target && exposureOf(target, lastVersion);
-    if (!exposure) continue;
+    if (!exposure || ignored?.has(exposure.start)) continue;
     if (exposure.end === NEVER) isDown = true;
     // The last failed target decides, as in DAOS.
     isNew = exposure.start > lastVersion;

@@ -12,6 +12,7 @@ import {
   type Uuid,
 } from '@daos/common';
 import { domainsMissingSince, isOutAfterFailure } from '@daos/pool/ds';
+import { revertedFailures } from '@daos/pool/internal';
 import type { RdbTx } from '@daos/rdb';
 
 import { ContStatusFlag } from '../types.js';
@@ -43,7 +44,7 @@ export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid): v
   }
   const level = Number(contNumber(tx, container, ContProp.REDUN_LVL));
   const factor = Number(contNumber(tx, container, ContProp.REDUN_FAC));
-  poolMapRedundancyVerify(map, mapVersion, map.faultLevel(level), factor);
+  poolMapRedundancyVerify(map, mapVersion, map.faultLevel(level), factor, revertedFailures(tx));
   const missing = domainsMissingSince(map, level, mapVersion);
   if (missing > factor) throw new DaosError('RF', `${missing} fault domains await a rebuild, and the redundancy factor is ${factor}`);
 }

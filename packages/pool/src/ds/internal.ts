@@ -5,6 +5,7 @@ import type { Xstream } from '@daos/engine';
 import type { PoolRollback, RollbackOptions } from './restore/restores.js';
 import { POOL_SYSTEM } from './system.js';
 
+export { revertedFailures } from './service/reverted_failures.js';
 export type { PoolRollback, RollbackOptions };
 
 /**

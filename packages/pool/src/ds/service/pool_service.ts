@@ -19,6 +19,7 @@ import type { ContainerState } from './container_state.js';
 import type { AuditTargets, PoolRebuild } from './pool_rebuild.js';
 import { OpFault } from './op_fault.js';
 import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from './layout.js';
+import { noteRevertedFailures } from './reverted_failures.js';
 import type { ReplicaStart, ReplicaStatus } from '../replicas/remote.js';
 import type { TargetSpace } from '../shard/space.js';
 import type { PoolMapRecord } from '../shard/storage.js';
@@ -346,6 +347,7 @@ export class PoolService implements RsvcLeader {
     assert(map.version > before.version, 'a changed map has a newer version');
     tx.update(PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
     tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
+    noteRevertedFailures(tx, before, map);
     return () => {
       this.currentMap = map;
       this.inTerm?.mapChanged();
