@@ -31,11 +31,11 @@ function watchParent(stop: (why: string) => void): void {
 }
 
 /** One line for daos_server's log, as DAOS's engine prints it. */
-function announce(engine: RunningEngine): void {
+function announce(engine: RunningEngine, firstCpu = 0): void {
   const { rank, targetCount, helperCount } = engine.xs.engine;
   process.stdout.write(
     `DAOS I/O Engine (v${VERSION}) process ${process.pid} started on rank ${rank} with ` +
-      `${targetCount} target${targetCount === 1 ? '' : 's'}, ${helperCount} helper XS, firstcore 0, host ${hostname()}.\n`,
+      `${targetCount} target${targetCount === 1 ? '' : 's'}, ${helperCount} helper XS, firstcore ${firstCpu}, host ${hostname()}.\n`,
   );
 }
 
@@ -87,7 +87,7 @@ async function main(): Promise<number> {
   try {
     const started = await startEngine(options);
     engine = started;
-    void started.ready.then(() => announce(started)).then(optimizeSooner);
+    void started.ready.then(() => announce(started, options.cpus?.[0])).then(optimizeSooner);
     await Promise.race([stopAsked, engine.ended]);
     if (asked !== undefined) await engine.xs.leave();
     await engine.stop();

@@ -15,7 +15,8 @@ interface Flags {
   readonly targets?: number;
   readonly cores?: number;
   readonly xshelpernr?: number;
-  readonly firstcore?: number;
+  readonly cpus?: number[];
+  readonly targetCpus?: number[][];
   readonly group: string;
   readonly storage: string;
   readonly socket_dir: string;
@@ -33,6 +34,11 @@ function groupName(text: string): string {
   return text;
 }
 
+function cpuList(text: string): number[] {
+  if (!/^\d{1,4}(,\d{1,4})*$/.test(text)) throw new InvalidArgumentError('expected numbers of CPUs, separated by commas.');
+  return text.split(',').map(Number);
+}
+
 /** The options of DAOS's engine. Those marked "no effect" are accepted because daos_server passes them. */
 function program(): Command {
   const any = unsignedOption(InvalidArgumentError, 0, 0xffff_ffff);
@@ -46,13 +52,15 @@ function program(): Command {
     )
     .option('-c, --cores <n>', 'deprecated, same as --targets', unsignedOption(InvalidArgumentError, 1, ENGINE_TARGETS_MAX))
     .option('-x, --xshelpernr <n>', 'number of helper threads, at most two per target (default: 0)', any)
-    .option('-f, --firstcore <n>', 'first core to use (no effect: threads are not bound to cores)', any)
+    .option('-f, --firstcore <n>', 'first core to use (no effect: daos_server turns it into --cpus)', any)
+    .option('--cpus <list>', 'pin all threads to these CPUs, such as 0,1,2', cpuList)
+    .option('--target-cpus <lists>', 'pin each target to its CPUs, such as 1,9:2,10', (text) => text.split(':').map(cpuList))
     .option('-g, --group <name>', 'system name', groupName, 'daos_server')
     .option('-s, --storage <path>', 'directory of the SCM tier', '/mnt/daos')
     .option('-d, --socket_dir <dir>', 'directory of the sockets shared with daos_server', '/var/run/daos_server')
     .option('-n, --nvme <config>', 'block-device configuration file')
     .option('-I, --instance_idx <n>', 'index of this engine on its host', any, 0)
-    .option('-p, --pinned_numa_node <n>', 'NUMA node to bind to (no effect)', any)
+    .option('-p, --pinned_numa_node <n>', 'NUMA node to bind to (no effect: daos_server turns it into --cpus)', any)
     .option('-b, --bypass_health_chk', 'do not check device health (no effect)')
     .option('-r, --mem_size <MiB>', 'huge page memory (no effect)', any)
     .option('-H, --hugepage_size <MiB>', 'huge page size (no effect)', any)
@@ -101,6 +109,8 @@ export function engineOptions(argv: readonly string[], env: NodeJS.ProcessEnv): 
     systemName: flags.group,
     targetCount: flags.targets ?? flags.cores ?? 1,
     ...(flags.xshelpernr !== undefined && { helperCount: flags.xshelpernr }),
+    ...(flags.cpus && { cpus: flags.cpus }),
+    ...(flags.targetCpus && { targetCpus: flags.targetCpus }),
     host: listenHost(env),
     port: portOf(env['D_PORT']),
     storageDir: flags.storage,

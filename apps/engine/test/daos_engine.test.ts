@@ -63,6 +63,21 @@ describe('daos_engine', () => {
     );
   });
 
+  it('pins all its threads, each target apart, and runs without a CPU that it cannot have', async () => {
+    const cpusOf = (task: string) => /Cpus_allowed_list:\s*(\S+)/.exec(readFileSync(`/proc/${task}/status`, 'utf8'))![1]!;
+    const own = cpusOf('self').split(/\D/);
+    const [first, last, logFile] = [own[0]!, own.at(-1)!, join(dir, 'pinned.log')];
+    const announced = server.nextReady();
+    const engine = start({ D_LOG_FILE: logFile }, [...ARGS, '--cpus', first, '--target-cpus', `${last}:9999`]);
+    await server.bringUp(await announced, 6);
+    // The kernel chooses the CPUs of io_uring's workers.
+    const tasks = readdirSync(`/proc/${engine.pid}/task`).filter((task) => !readFileSync(`/proc/${task}/comm`, 'utf8').startsWith('iou-'));
+    expect(tasks.map(cpusOf).filter((cpus) => cpus !== first)).toEqual(first === last ? [] : [last]);
+    engine.kill('SIGTERM');
+    expect(await engine.exited).toEqual({ code: 0, signal: null });
+    expect(readFileSync(logFile, 'utf8')).toContain('cannot pin this target to CPUs 9999');
+  });
+
   it('tells its metrics, and ends the name of its log file with its rank', async () => {
     const announced = server.nextReady();
     const logFile = join(dir, 'ranked.log');

@@ -36,10 +36,9 @@ const start: CliVerb = {
     },
     {
       flags: '-f, --firstcore <core>',
-      description: 'accepted for compatibility with DAOS',
+      description: 'pin the engines to cores, beginning with this one',
       parse: unsignedOption(Error),
       typeName: 'uint16',
-      noEffect: { reason: 'threads are not bound to cores; start daos_server under taskset or numactl instead' },
     },
     { flags: '-m, --modules <list>', description: 'modules that engines load' },
     { flags: '-g, --group <name>', description: 'system name' },

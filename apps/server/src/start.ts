@@ -54,6 +54,7 @@ function overrides(options: VerbContext['options']): ConfigOverrides {
     ...(typeof options['port'] === 'number' && { port: options['port'] }),
     ...(typeof options['targets'] === 'number' && { targets: options['targets'] }),
     ...(typeof options['xshelpernr'] === 'number' && { helpers: options['xshelpernr'] }),
+    ...(typeof options['firstcore'] === 'number' && { firstCore: options['firstcore'] }),
     ...(typeof options['storage'] === 'string' && { scmMount: absolutePath(options['storage']) }),
     ...(typeof options['modules'] === 'string' && { modules: options['modules'] }),
     ...(typeof options['group'] === 'string' && { group: options['group'] }),

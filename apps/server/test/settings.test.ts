@@ -7,6 +7,7 @@ import { runCli } from '@daos/control/cli';
 import { auditSettings, schemaKeys, type SettingsAudit } from '@daos/gurt/testing';
 import { z } from 'zod';
 
+import { usableCores } from '../src/config/affinity.js';
 import { SERVER_NO_EFFECT } from '../src/config/no_effect.js';
 import { serverSchema } from '../src/config/schema.js';
 import { loadServerConfig } from '../src/config/server_config.js';
@@ -26,6 +27,7 @@ const ENGINE_COMMAND = [
 ] as const;
 const INHERITED = 'apps/server: passes the fabric keys at the top';
 const CLIENTS = ['apps/server: gives clients the name', "packages/client: from the servers' crt_timeout and client_env_vars"] as const;
+const AFFINITY = ['apps/server: pin an engine only if', 'apps/engine: pins all its threads'] as const;
 const LOG = 'apps/server: writes its log as control_log_file';
 const REFUSED = 'apps/server: names all that is not supported at once';
 const CERTIFICATES = 'apps/server: must exist, be secret and be certificates';
@@ -69,6 +71,8 @@ const TESTS: SettingsAudit['tests'] = {
   'engines[].crt_timeout': ENGINE_COMMAND,
   'engines[].targets': ENGINE_COMMAND,
   'engines[].nr_xs_helpers': [...ENGINE_COMMAND, 'apps/engine: starts the helper threads'],
+  'engines[].first_core': AFFINITY,
+  'engines[].pinned_numa_node': AFFINITY,
   'engines[].log_file': [...ENGINE_COMMAND, 'apps/engine: the name of its log file'],
   'engines[].log_mask': ENGINE_COMMAND,
   'engines[].modules': ENGINE_COMMAND,
@@ -121,6 +125,13 @@ describe('keys of daos_server.yml', () => {
     expect(auditSettings({ settings, noEffect: SERVER_NO_EFFECT, tests: TESTS })).toEqual([]);
   });
 
+  it('pin an engine only if they name a core or node', async () => {
+    const [first] = usableCores();
+    expect((await commandOf({})).args).not.toContain('--cpus');
+    expect((await commandOf({}, { pinned_numa_node: first?.node })).args.join(' ')).toContain(`--cpus ${first?.cpus.join()}`);
+    expect((await load({}, { first_core: 9999 })).notices.join()).toContain('engines[0].first_core has no effect');
+  });
+
   it('get no notice when they are absent or take effect', async () => {
     expect((await load({ client_env_vars: ['CRT_TIMEOUT=5'] })).noEffectNotices).toEqual([]);
   });
@@ -129,13 +140,12 @@ describe('keys of daos_server.yml', () => {
     const storage = [{ class: 'file', scm_mount: '/x/scm', scm_hugepages_disabled: true }];
     const { noEffectNotices } = await load(
       { provider: 'ofi+sockets', nr_hugepages: 0, client_env_vars: ['CRT_TIMEOUT=5', 'D_LOG_MASK=INFO'] },
-      { storage, first_core: 0, disable_srx: true, spdk_iobuf: { small_pool_count: 1 }, bdev_auto_faulty: { enable: true } },
+      { storage, disable_srx: true, spdk_iobuf: { small_pool_count: 1 }, bdev_auto_faulty: { enable: true } },
     );
     expect(keysOf(noEffectNotices).sort()).toEqual([
       'client_env_vars[1]',
       'engines[0].bdev_auto_faulty',
       'engines[0].disable_srx',
-      'engines[0].first_core',
       'engines[0].spdk_iobuf',
       'engines[0].storage[0].scm_hugepages_disabled',
       'nr_hugepages',

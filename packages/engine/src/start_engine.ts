@@ -10,6 +10,7 @@ import { configureLogging, findFreePorts, getLogger } from '@daos/gurt';
 import { makeAssertionsFatal } from './broken_invariant.js';
 import { EngineClock } from './clock/engine_clock.js';
 import { EngineFacts, type EngineConstants } from './engine_facts.js';
+import { pin } from './xstream/affinity.js';
 import { EngineThread, type ThreadStart } from './xstream/engine_thread.js';
 import { configureFaults } from './fault_config.js';
 import { Heartbeats } from './xstream/heartbeat.js';
@@ -47,6 +48,7 @@ const SERVER_SOCKET = 'daos_server.sock';
 export async function startEngine(options: EngineOptions): Promise<RunningEngine> {
   const fixedPort = options.port ?? 0;
   const host = options.host ?? '127.0.0.1';
+  if (options.cpus) await pin('engine', options.cpus);
   for (let attempt = 1; ; attempt++) {
     const port = fixedPort || (await findFreePorts(targetTag(options.targetCount), { host }));
     try {
@@ -175,6 +177,7 @@ class EngineRun implements RunningEngine {
       beats: beats.memory,
       watch,
       helpers: portsOf(lines, target),
+      cpus: options.targetCpus?.[target],
     }));
     xs.threads = this.threads;
     await xs.modules.start(xs, modules);
@@ -204,7 +207,7 @@ class EngineRun implements RunningEngine {
   private async startTargets(
     xs: SystemXstream,
     constants: EngineConstants,
-    own: (target: number) => Pick<TargetStart, 'clock' | 'beats' | 'watch' | 'helpers'>,
+    own: (target: number) => Pick<TargetStart, 'clock' | 'beats' | 'watch' | 'helpers' | 'cpus'>,
   ): Promise<void> {
     const { options, host, port } = this;
     const script = new URL('./xstream/target_worker.js', import.meta.url);

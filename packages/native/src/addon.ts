@@ -51,6 +51,7 @@ interface Addon {
   seqReceive(fd: number, into: Uint8Array): number;
   seqReceiveFds(fd: number): number[] | null | undefined;
   seqSend(fd: number, parts: readonly Uint8Array[]): number;
+  setAffinity(threadId: number, cpus: readonly number[]): void;
   setSendBuffer(fd: number, bytes: number): number;
   setUserTimeout(fd: number, ms: number): void;
   peerCredentials(fd: number): PeerCredentials;

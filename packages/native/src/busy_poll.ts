@@ -1,6 +1,7 @@
 import { usableCpus } from '@daos/gurt';
 
 import { addon, type BusyPollHandle } from './addon.js';
+import { isThreadPinned } from './affinity.js';
 import { PollPolicy } from './poll_policy.js';
 
 /** What the addon tells of a thread's polling, by place. */
@@ -25,7 +26,7 @@ export class BusyPoll {
 
   /** One for each thread, which waits for events so long without sleeping. Undefined with less than two CPUs. */
   static open(windowUs: number): BusyPoll | undefined {
-    return usableCpus() > 1 ? new BusyPoll(windowUs) : undefined;
+    return usableCpus() > 1 || isThreadPinned() ? new BusyPoll(windowUs) : undefined;
   }
 
   /** True while the loop does not sleep. */

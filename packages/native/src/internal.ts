@@ -1,3 +1,4 @@
 // For the packages of this project only: not part of the public API.
+export { pinProcess, pinThread } from './affinity.js';
 export { replaceReserved, reserveBlocks, reserveReplacement } from './files/reserved_file.js';
 export { cannotAllocate } from './files/room.js';

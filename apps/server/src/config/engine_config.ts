@@ -29,13 +29,22 @@ export interface DataTier {
   readonly sizeBytes: bigint;
 }
 
+export interface Affinity {
+  /** Of all threads. */
+  readonly cpus: readonly number[];
+  /** Empty if the targets have no cores of their own. */
+  readonly targetCpus: readonly (readonly number[])[];
+}
+
 /** One engine as it will be started: inherited values filled in, storage understood. */
 export interface EngineConfig {
   readonly index: number;
   readonly targets: number;
   readonly helpers: number;
-  readonly firstCore: number;
+  readonly firstCore: number | undefined;
   readonly pinnedNumaNode: number | undefined;
+  /** What those two mean on this host. */
+  readonly affinity?: Affinity | undefined;
   readonly provider: string;
   readonly fabricInterface: string;
   readonly fabricPort: number;
@@ -69,15 +78,14 @@ export function completeEngine(file: ServerFile, section: EngineSection, index: 
     throw bad(`fabric_iface_port ${fabricPort} leaves no ports for ${section.targets} targets`);
   }
   if (section.nr_xs_helpers < 0) throw bad('helper stream count must not be negative');
-  const firstCore = section.first_core ?? 0;
-  if (firstCore < 0) throw bad('first_core must not be negative');
+  if ((section.first_core ?? 0) < 0) throw bad('first_core must not be negative');
   checkLogMask(section.log_mask, bad);
   const tiers = completeTiers(section.storage, bad);
   return {
     index,
     targets: section.targets,
     helpers: section.nr_xs_helpers,
-    firstCore,
+    firstCore: section.first_core,
     pinnedNumaNode: section.pinned_numa_node,
     provider,
     fabricInterface,

@@ -2,7 +2,6 @@ import type { NoEffectKeys } from '@daos/control';
 
 const HUGE_PAGES = { reason: 'engines do not use huge pages' };
 const SPDK = { reason: 'engines store data in files and do not use SPDK' };
-const AFFINITY = { reason: 'threads are not bound to cores or NUMA nodes; start daos_server under taskset or numactl instead' };
 const HELPER = { reason: 'there is no privileged helper process' };
 
 /** Variables that the client library takes from the system; it reads all others from its own environment only. */
@@ -35,15 +34,13 @@ export const SERVER_NO_EFFECT: NoEffectKeys = {
   disable_hugepages: HUGE_PAGES,
   allow_thp: { reason: 'daos_server does not check for transparent huge pages' },
   kernel_config_path: { reason: 'daos_server does not read the kernel configuration' },
-  allow_numa_imbalance: AFFINITY,
-  hyperthreads: AFFINITY,
+  allow_numa_imbalance: { reason: 'engines may always be spread unevenly over NUMA nodes' },
+  hyperthreads: { reason: 'a pinned target always gets a whole core' },
   disable_vfio: SPDK,
   disable_vmd: SPDK,
   disable_hotplug: SPDK,
   enable_hotplug: SPDK,
   bdev_exclude: SPDK,
-  'engines[].first_core': AFFINITY,
-  'engines[].pinned_numa_node': AFFINITY,
   'engines[].acceleration': SPDK,
   'engines[].spdk_rpc_server': SPDK,
   'engines[].spdk_iobuf': SPDK,

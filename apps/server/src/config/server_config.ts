@@ -5,6 +5,7 @@ import { resolve } from 'node:path';
 import { HostList, configNotices, loadConfig } from '@daos/control';
 import { errorMessage, parseUnsigned } from '@daos/gurt';
 
+import { CorePlan } from './affinity.js';
 import {
   faultBadControlIface,
   faultBadControlPort,
@@ -36,6 +37,7 @@ export interface ConfigOverrides {
   readonly port?: number;
   readonly targets?: number;
   readonly helpers?: number;
+  readonly firstCore?: number;
   /** Of the first tier of the only engine. */
   readonly scmMount?: string;
   readonly group?: string;
@@ -106,6 +108,7 @@ function override(file: ServerFile, by: ConfigOverrides): ServerFile {
       ...engine,
       targets: by.targets ?? engine.targets,
       nr_xs_helpers: by.helpers ?? engine.nr_xs_helpers,
+      ...(by.firstCore !== undefined && { first_core: by.firstCore }),
       storage: engine.storage.map((tier, index) => (index === 0 && by.scmMount !== undefined ? { ...tier, scm_mount: by.scmMount } : tier)),
       modules: by.modules ?? engine.modules,
     })),
@@ -141,6 +144,7 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
       notices.push(`engine ${engine.index} has no log_file; its log goes to the console`);
     }
   }
+  const cores = new CorePlan((text) => notices.push(text));
   return {
     path,
     systemName: file.name,
@@ -162,7 +166,7 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
     isSingleFileSystem: file.single_file_system,
     autoRestart: !file.disable_engine_auto_restart,
     autoRestartMinDelayMs: (file.engine_auto_restart_min_delay || RESTART_DELAY_SECONDS_DEFAULT) * 1000,
-    engines,
+    engines: engines.map((engine) => ({ ...engine, affinity: cores.assign(engine) })),
     notices,
     noEffectNotices: configNotices(path, file, SERVER_NO_EFFECT),
   };

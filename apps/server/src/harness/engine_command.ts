@@ -52,7 +52,7 @@ export function engineCommand(
     '-x',
     String(config.helpers),
     '-f',
-    String(config.firstCore),
+    String(config.firstCore ?? 0),
     '-g',
     options.systemName,
     '-d',
@@ -67,6 +67,8 @@ export function engineCommand(
   if (storage.dataFolder !== undefined) args.push('-n', storage.dataConfigPath);
   if (config.modules !== '') args.push('-m', config.modules);
   if (config.pinnedNumaNode !== undefined) args.push('-p', String(config.pinnedNumaNode));
+  if (config.affinity) args.push('--cpus', config.affinity.cpus.join());
+  if (config.affinity?.targetCpus.length) args.push('--target-cpus', config.affinity.targetCpus.join(':'));
   if (config.bypassHealthCheck) args.push('-b');
   if (isCheckMode) args.push('-C');
   // The flag holds for the engine's threads as well: stack traces in its log name the sources.

@@ -5,6 +5,7 @@ import { cartListen, serveSelfTest, targetTag } from '@daos/cart';
 import type { ClockReading } from '@daos/common';
 import { assert, configureLogging } from '@daos/gurt';
 
+import { pin } from './affinity.js';
 import { makeAssertionsFatal } from '../broken_invariant.js';
 import { CLOCK_LEAD } from '../clock/engine_clock.js';
 import { ThreadClock } from '../clock/thread_clock.js';
@@ -37,6 +38,7 @@ export interface TargetStart {
   readonly watch: WatchSettings;
   /** To the helper threads. */
   readonly helpers: readonly MessagePort[];
+  readonly cpus: readonly number[] | undefined;
 }
 
 class TargetXstream extends XstreamBase {
@@ -83,6 +85,7 @@ async function main(): Promise<void> {
     });
     clock.hlc.onLead = (leadMs) => void xs.onSystem(CLOCK_LEAD, leadMs).catch(() => undefined);
     await xs.modules.start(xs, modules);
+    if (start.cpus) await pin('target', start.cpus);
     port.postMessage({ kind: 'started', error: undefined } satisfies ThreadStarted);
   } catch (error) {
     port.postMessage({ kind: 'started', error: plainError(error) } satisfies ThreadStarted);

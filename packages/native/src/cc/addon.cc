@@ -1,6 +1,7 @@
 #include "addon.h"
 
 static Napi::Object Init(Napi::Env env, Napi::Object exports) {
+  daos::InitAffinity(env, exports);
   daos::InitBusyPoll(env, exports);
   daos::InitChecksum(env, exports);
   daos::InitDigest(env, exports);

@@ -3,6 +3,7 @@
 #include <napi.h>
 
 namespace daos {
+void InitAffinity(Napi::Env env, Napi::Object exports);
 void InitBusyPoll(Napi::Env env, Napi::Object exports);
 void InitChecksum(Napi::Env env, Napi::Object exports);
 void InitDigest(Napi::Env env, Napi::Object exports);

@@ -1,6 +1,7 @@
 // Everything but the kernels, as one unit: the compiler takes longer to read napi.h than to compile most of these files. So their private
 // names have to differ.
 #include "addon.cc"
+#include "affinity.cc"
 #include "busy_poll.cc"
 #include "checksum/checksum.cc"
 #include "checksum/digest.cc"
