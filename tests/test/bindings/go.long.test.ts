@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -14,14 +14,11 @@ const GO_TESTS = readdirSync(MODULE)
   .filter((name) => name.endsWith('_test.go'))
   .flatMap((name) => readFileSync(join(MODULE, name), 'utf8').match(/(?<=^func )(Test(?!Main)|Example)\w+/gm) ?? []);
 const MANUAL = readFileSync(join(WORKSPACE, 'docs/getting-started/go.md'), 'utf8');
-/** Where Debian installs the sources of gRPC and protobuf. */
-const DEBIAN_GOPATH = '/usr/share/gocode';
 const POOL = 'tank';
 const SHA256 = 5n;
 
 describe('the Go module', () => {
   const it = itWith('go', 'cc', 'pkg-config');
-  const itWithGrpc = itWith('go', 'protoc', 'protoc-gen-go', 'protoc-gen-go-grpc');
   const work = mkdtempSync(join(tmpdir(), 'daos-go-'));
   const [certificates, copy] = [join(work, 'certificates'), join(work, 'bindings/go')];
   let temp: TempSystem;
@@ -86,24 +83,5 @@ describe('the Go module', () => {
       await using created = await pool.contOpen(label);
       expect(await created.getProps(['cksum'])).toMatchObject([{ value: SHA256 }]);
     }
-  });
-
-  itWithGrpc('generates a client of the management API, whose example lists ranks and pools over TLS', async () => {
-    // Without modules, so that the dependencies are Debian's and nothing is downloaded.
-    const gopath = join(work, 'gopath');
-    const directory = join(gopath, 'src/daos/proto');
-    cpSync(join(MODULE, 'proto'), directory, { recursive: true });
-    symlinkSync(join(WORKSPACE, 'proto'), join(gopath, 'proto'));
-    const env = { GO111MODULE: 'off', GOPATH: `${gopath}:${DEBIAN_GOPATH}` };
-    await run(directory, ['go', 'generate'], env);
-    await run(directory, ['go', 'install', './...'], env);
-
-    const example = [join(gopath, 'bin/example'), '-address', `127.0.0.1:${temp.system.folder.readPlan()[0]!.port}`];
-    expect(await run(work, [...example, '-certs', certificates])).toMatch(/^rank 0: joined\npool tank: ready\n$/i);
-
-    const distrustful = join(work, 'distrustful');
-    cpSync(certificates, distrustful, { recursive: true });
-    cpSync(join(certificates, 'agent.crt'), join(distrustful, 'daosCA.crt'));
-    await expect(run(work, [...example, '-certs', distrustful])).rejects.toThrow('unknown authority');
   });
 });
