@@ -30,7 +30,7 @@ export const XATTR_PREFIX = Buffer.from('x:');
 
 const SUPERBLOCK_MAGIC = 0xda05df50da05df50n;
 const SUPERBLOCK_VERSION = 2;
-const LAYOUT_VERSION = 3;
+export const LAYOUT_VERSION = 3;
 /** Of what POSIX has and DAOS's layout has not: hard links, special files, the sticky bit, access times. */
 export const EXTENSION_VERSION = 1;
 

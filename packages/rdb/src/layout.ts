@@ -14,7 +14,7 @@ const MAGIC = 'DAOSRDB';
  * 1: a sole replica that applied every entry as it was written. 2: one of several, with term, vote and log in tables. 3: the log
  * has files of its own, and a checkpoint here says where it goes on.
  */
-const LAYOUT_VERSIONS: readonly number[] = [1, 2, 3];
+export const LAYOUT_VERSIONS: readonly number[] = [1, 2, 3];
 const LAYOUT_VERSION = 3;
 const CLASS_NUMBERS: readonly KvsClass[] = ['generic', 'integer', 'lexical'];
 

@@ -9,7 +9,7 @@ import type { ArchiveRecord, RecordSink } from '../records.js';
 
 /** As in PNG, the first and last bytes reveal a transfer in text mode. */
 const MAGIC = Buffer.from('\x89DAOSARC\r\n\x1a\n', 'latin1');
-const VERSIONS = [1, 2];
+export const VERSIONS = [1, 2];
 const PREAMBLE_BYTES = MAGIC.length + 4;
 /** Type (1 byte), length of the body (4), length of the data (4). */
 const HEADER_BYTES = 9;

@@ -18,8 +18,8 @@ import { fastCrc32 } from '@daos/native';
  * modifications.
  */
 const MAGIC = 0x574f4156;
-const VERSION = 3;
-const VERSION_MIN = 2;
+export const VERSION = 3;
+export const VERSION_MIN = 2;
 export const RECORD_HEADER_BYTES = 32;
 export const DATA_WRITE_BYTES = 16;
 export const SECTOR_BYTES = 512;
