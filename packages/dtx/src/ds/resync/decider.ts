@@ -114,7 +114,7 @@ export class DtxDecider {
         if (one.dtx.isCommitted || isPrepared || known.includes(DtxStanding.COMMITTED)) counting.push(one);
         else if (mayAbort && known.some(isAbsent)) ending.push(takeBack(this.host, this.calls, place, one, one.others));
       }
-      await Promise.all([...ending, this.commit(place, counting)]);
+      await Promise.all([...ending, this.commit(place, counting, isDurable)]);
     } finally {
       for (const work of works) this.underWay.end(work);
     }
@@ -141,11 +141,11 @@ export class DtxDecider {
     }
   }
 
-  /** They count from here on: readers at the acting leader see them before the others do. */
-  private async commit(place: DtxPlace, counting: readonly Led[]): Promise<void> {
+  /** They count from here on: readers at the acting leader see them before the others do, unless its own part may be lost. */
+  private async commit(place: DtxPlace, counting: readonly Led[], isDurable: boolean): Promise<void> {
     if (counting.length === 0) return;
     await this.host.withShard(place, async (shard) => {
-      for (const { id, dtx } of counting) if (!dtx.isCommitted) await unlessDecided(() => shard.dtxMarkCommittable(id));
+      for (const { id, dtx } of counting) if (isDurable && !dtx.isCommitted) await unlessDecided(() => shard.dtxMarkCommittable(id));
     });
     const missed = await this.committer.commit(place, counting);
     // those from before a restart are looked at again
