@@ -49,7 +49,9 @@ async function dumpTree(dfs: Dfs, path: string): Promise<string[]> {
   const stat = await dfs.lstat(path);
   const content = stat.isFile() ? digest(await dfs.readFile(path)) : stat.isSymbolicLink() ? await dfs.readlink(path) : '';
   const names = stat.isFile() ? (await dfs.listxattr(path)).sort() : [];
-  const xattrs = await Promise.all(names.map(async (name) => `${name}=${hex(await dfs.getxattr(path, name))}`));
+  const stored = await Promise.all(names.map(async (name) => `${name}=${hex(await dfs.getxattr(path, name))}`));
+  // An annotation has the epoch of the content, which is another in a copy.
+  const xattrs = stored.map((text) => text.replace(/(?<=^user\.daos\.annotation=01).{16}/, ''));
   const lines = [[path, stat.mode, stat.uid, stat.gid, stat.nlink, stat.size, stat.mtimeNs, stat.ctimeNs, content, ...xattrs].join(' ')];
   if (!stat.isDirectory()) return lines;
   for await (const { name } of dfs.readdir(path)) lines.push(...(await dumpTree(dfs, `${path === '/' ? '' : path}/${name}`)));

@@ -102,9 +102,15 @@ describe('small files on four targets', () => {
     await expectBatched(`fs copy -s ${at('tree')} -d daos://tank/home/tree`);
     await expectBatched(`fs copy --preserve -s daos://tank/home/tree -d ${at('back')}`);
     expect(NAMES.map((name) => readFileSync(at('back', name), 'utf8'))).toEqual(NAMES);
+    const original = await Keyspace.mount(files.container);
+    await original.put('key', ROOT, { size: 1, data: Readable.from([Buffer.of(1)]), annotation: () => Buffer.of(2) });
+    await original.close();
     await expectBatched(`container backup tank home --file ${at('archive')}`);
     await expectBatched(`container restore tank restored --file ${at('archive')}`);
     expect(await dumpFiles(await pool.contOpen('restored'))).toEqual(await dumpFiles(files.container));
+    const copy = await Keyspace.mount(await pool.contOpen('restored', { mode: 'rw' }));
+    expect((await copy.open('key', ROOT))?.info).toMatchObject({ annotation: Buffer.of(2), isAnnotationStale: false });
+    await copy.close();
     await expectBatched('fs rm -r daos://tank/home/tree');
     expect((await dfsCheck(files.container)).leaked).toEqual([]);
   });
