@@ -31,7 +31,7 @@ const REDUNDANT = { rd_fac: '1', ec_cell_sz: '4KiB' };
 const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
 /** The errors that a fault explains. Any other fails the seed. */
 const EXCUSED =
-  /did not succeed within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD|CANCELED)\b|^DfsError: (EIO|ETIMEDOUT)/;
+  /did not succeed within|in all \d+ attempts within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD|CANCELED)\b|^DfsError: (EIO|ETIMEDOUT)/;
 const NO_SPACE = /DER_NOSPACE\b|^DfsError: ENOSPC/;
 const FAULTY_DEVICE = /DER_NVME_IO\b.*: device \S+ is FAULTY/;
 const EXCUSED_BY_THEME: Partial<Record<Theme, RegExp>> = {

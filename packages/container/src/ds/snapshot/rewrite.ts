@@ -1,5 +1,5 @@
 import { f, messageCodec } from '@daos/cart';
-import { DaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import type { OpId } from '@daos/pool/ds';
 import type { RdbTx } from '@daos/rdb';
 import { canWriteData } from '@daos/security/rpc';
@@ -75,10 +75,16 @@ export async function contBeginRewrite(
     return { stable: earlier, isResumed: true };
   }
   const check = (tx: RdbTx): void => {
-    if (ownRewrite(service, tx, ref).stable > 0n) throw new DaosError('AGAIN', 'an earlier attempt of this request has just succeeded');
+    if (ownRewrite(service, tx, ref).stable > 0n) throw new DaosError('ALREADY', 'another attempt of this request has just succeeded');
   };
   const changeRewrite = (tx: RdbTx, stable: Epoch): void => store(service, tx, container, { owner, stable });
-  return { stable: await takeSnapshot(service, container, { name, check, changeRewrite }), isResumed: false };
+  try {
+    return { stable: await takeSnapshot(service, container, { name, check, changeRewrite }), isResumed: false };
+  } catch (error) {
+    if (!isDaosError(error, 'ALREADY')) throw error;
+    // Through the gate, so that the reply follows that attempt's notification of the targets.
+    return contBeginRewrite(service, ref, { name, writers });
+  }
 }
 
 /** Step 4. With a name, the same commit takes a snapshot of the result. */
