@@ -82,7 +82,10 @@ export class LostRank {
     const { container, stores } = await this.open();
     const intact = isGivenUp ? stores.slice(0, -1) : stores;
     for (let id = 1; id <= this.count; id++) {
-      const values = await Promise.all(intact.map((kv) => kv.get(`${id}`)));
+      const first = await Promise.all(intact.map((kv) => kv.get(`${id}`)));
+      // One that is still in doubt may commit between these reads. Once it has been seen, every later read must see it.
+      const mayBeNew = !this.acknowledged.has(id) && first.some(Boolean);
+      const values = mayBeNew ? await Promise.all(intact.map(async (kv, i) => first[i] ?? kv.get(`${id}`))) : first;
       if (values.every((value) => value?.toString() === valueOf(id))) continue;
       if (!this.acknowledged.has(id) && values.every((value) => value === undefined)) continue;
       throw new InvariantError(`transaction ${id} is only in the objects of the classes ${CLASSES.filter((_, i) => values[i])}`);
