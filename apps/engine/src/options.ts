@@ -1,6 +1,7 @@
 import { networkInterfaces } from 'node:os';
 
 import { DaosError, ENGINE_TARGETS_MAX, versionLine } from '@daos/common';
+import { PROVIDERS, SOCKET_PROVIDER, providerNamed } from '@daos/common/internal';
 import type { EngineOptions } from '@daos/engine';
 import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError } from 'commander';
@@ -76,7 +77,7 @@ Environment:
   D_PORT         port of tag 0; tag t listens on D_PORT + t (default 31416, 0 picks free ones)
   D_ADDRESS      address to listen on; default: the first address of D_INTERFACE, or 127.0.0.1
   D_INTERFACE    network interface
-  D_PROVIDER     ofi+tcp (any other is refused)
+  D_PROVIDER     ofi+tcp (sockets, the default), or through libfabric ofi+verbs or libfabric+tcp
   DAOS_VOS_AGG_GAP            age in seconds below which history is not aggregated (20 to 180, default 20)
   DAOS_CSUM_SCRUB_DISABLED    1: stored data is not scrubbed, regardless of pool properties
   DAOS_SCHED_PRIO_DISABLED    1: requests and background work run in arrival order, without prioritization
@@ -99,10 +100,8 @@ export function engineOptions(argv: readonly string[], env: NodeJS.ProcessEnv): 
   const flags = program()
     .parse([...argv], { from: 'user' })
     .opts<Flags>();
-  const provider = env['D_PROVIDER'] || 'ofi+tcp';
-  if (!/^ofi\+(tcp|sockets)(;ofi_rxm)?$/.test(provider)) {
-    throw new DaosError('NOTSUPPORTED', `D_PROVIDER=${provider}: only ofi+tcp is supported`);
-  }
+  const provider = providerNamed(env['D_PROVIDER'] || SOCKET_PROVIDER);
+  if (provider === undefined) throw new DaosError('NOTSUPPORTED', `D_PROVIDER=${env['D_PROVIDER']}: use one of ${PROVIDERS.join(', ')}`);
   const bdev = flags.nvme === undefined ? undefined : bdevConfig(flags.nvme);
   return {
     modules: flags.check ? checkModeSpecifiers() : moduleSpecifiers(flags.modules),
@@ -111,6 +110,7 @@ export function engineOptions(argv: readonly string[], env: NodeJS.ProcessEnv): 
     ...(flags.xshelpernr !== undefined && { helperCount: flags.xshelpernr }),
     ...(flags.cpus && { cpus: flags.cpus }),
     ...(flags.targetCpus && { targetCpus: flags.targetCpus }),
+    provider,
     host: listenHost(env),
     port: portOf(env['D_PORT']),
     storageDir: flags.storage,

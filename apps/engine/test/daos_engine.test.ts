@@ -219,7 +219,7 @@ describe('options of daos_engine', () => {
     expect(() => engineOptions(['-m', 'mgmt,chk'], env)).toThrow(/only in check mode/);
     expect(() => engineOptions([], { D_INTERFACE: 'nosuch0' })).toThrow(/no such network interface/);
     expect(() => engineOptions([], { D_PORT: 'x' })).toThrow(/is not a port/);
-    expect(() => engineOptions([], { D_PROVIDER: 'ofi+verbs' })).toThrow(/DER_NOTSUPPORTED/);
+    expect(() => engineOptions([], { D_PROVIDER: 'ucx+dc_x' })).toThrow(/DER_NOTSUPPORTED/);
     expect(() => engineOptions(['-n', '/nonexistent/conf'], env)).toThrow(/block-device configuration/);
   });
 });

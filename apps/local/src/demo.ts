@@ -22,14 +22,14 @@ const COPIES_LABEL = 'copies';
  *
  * With several engines it keeps a replica more of everything, and loses engines for good: after each, the pool restores its replicas by itself.
  */
-export async function runDemo(source: string, options: { keep?: boolean; engines?: number }): Promise<number> {
+export async function runDemo(source: string, options: { keep?: boolean; engines?: number; provider?: string }): Promise<number> {
   const { engines = 1 } = options;
   if (engines !== 1 && engines < ENGINES_MIN) throw new Error(`a system that loses two engines needs ${ENGINES_MIN}, not ${engines}`);
   const folder = resolve(source);
   if (!(await stat(folder).catch(() => undefined))?.isDirectory())
     throw new Error(`${source} is not a directory; name a directory to copy`);
   const work = await mkdtemp(join(tmpdir(), 'daos-demo-'));
-  const demo = new Demo(folder, work, engines);
+  const demo = new Demo(folder, work, engines, options.provider);
   const onSignal = () => demo.interrupt();
   process.on('SIGINT', onSignal).on('SIGTERM', onSignal);
   try {
@@ -48,6 +48,7 @@ class Demo {
     private readonly source: string,
     private readonly work: string,
     private readonly engines: number,
+    private readonly provider: string | undefined,
   ) {}
 
   interrupt(): void {
@@ -111,6 +112,7 @@ class Demo {
     this.system ??= new LocalSystem({
       dir: join(this.work, 'system'),
       secure: true,
+      provider: this.provider,
       engines: this.engines,
       restartsEngines: this.engines === 1,
     });

@@ -3,6 +3,7 @@ import { existsSync, mkdirSync, readdirSync, readlinkSync, rmSync, statSync, sym
 import { tmpdir } from 'node:os';
 import { dirname, join, resolve } from 'node:path';
 
+import { PROVIDERS, SOCKET_PROVIDER, providerNamed } from '@daos/common/internal';
 import { syncFolder } from '@daos/gurt';
 import { stringify } from 'yaml';
 
@@ -28,6 +29,10 @@ export interface FolderOptions {
   readonly servers?: number | undefined;
   readonly port?: number | undefined;
   readonly fabricPort?: number | undefined;
+  /** The fabric provider for this start. Default: `ofi+tcp`. */
+  readonly provider?: string | undefined;
+  /** The data tier of each engine, as in `daos_server.yml`. Default: one directory. */
+  readonly dataTier?: ((engine: number) => object) | undefined;
   /** What `daos_server cert generate` has made: everybody, engines and clients too, shows certificates. Default: nobody does. */
   readonly certificates?: string | undefined;
   /** The control plane uses certificates that the system generates for itself. Default: if an earlier start has, or with `listen`. */
@@ -205,7 +210,7 @@ export class SystemFolder {
       mgmt_svc_replicas: replicas,
       port: plan.port,
       transport_config: this.transport('server'),
-      provider: 'ofi+tcp',
+      provider: this.options.provider ?? SOCKET_PROVIDER,
       ...(this.network !== LOOPBACK && { control_iface: this.network.iface }),
       ...(this.options.growsWithDisk && { single_file_system: true }),
       socket_dir: index === 0 ? socketDir : join(socketDir, `s${index}`),
@@ -223,7 +228,7 @@ export class SystemFolder {
           env_vars: Object.entries(engineEnv).map(([name, value]) => `${name}=${value}`),
           storage: [
             { class: 'file', scm_mount: join(storage, 'scm'), scm_size: sizes.scmGib },
-            { class: 'file', bdev_list: [join(storage, 'data')], bdev_size: sizes.dataGib },
+            this.options.dataTier?.(number) ?? { class: 'file', bdev_list: [join(storage, 'data')], bdev_size: sizes.dataGib },
           ],
         };
       }),
@@ -266,6 +271,8 @@ export function checkFolderOptions(options: FolderOptions): void {
   checkCount('--servers', options.servers, SERVERS_MAX);
   if ((options.servers ?? 1) % 2 === 0) throw new Error('--servers must be odd: an even number of replicas adds no fault tolerance');
   if (options.secure === false && options.listen !== undefined) throw new Error('--listen needs certificates: omit --insecure');
+  if (providerNamed(options.provider ?? SOCKET_PROVIDER) === undefined)
+    throw new Error(`--provider must be one of ${PROVIDERS.join(', ')}`);
   checkCount('--port', options.port, 65_535);
   checkCount('--fabric-port', options.fabricPort, 65_535);
 }

@@ -5,7 +5,7 @@ import { Command, InvalidArgumentError, type Option } from 'commander';
 import { runConnect } from './commands/connect.js';
 import { runInvite } from './commands/invite.js';
 import { runEnv, runResize, runStatus, runStop } from './commands/manage.js';
-import { dirOption, mountOptions, normalizeVariables, parseCapacity, startOptions } from './commands/options.js';
+import { dirOption, mountOptions, normalizeVariables, parseCapacity, providerOption, startOptions } from './commands/options.js';
 import { runStart } from './commands/start.js';
 import { runUnit } from './commands/unit.js';
 import { runDemo } from './demo.js';
@@ -36,7 +36,7 @@ function buildProgram(): Command {
   command('connect', 'use the system of another host: run an agent and a mount in the foreground', [dirOption(), ...mountOptions()])
     .argument('<file>', 'what "invite" wrote there')
     .action(runConnect);
-  command('demo', 'copy a directory in, kill every process, restart, copy it out and compare', [])
+  command('demo', 'copy a directory in, kill every process, restart, copy it out and compare', [providerOption()])
     .argument('<directory>', 'directory to copy')
     .option('--keep', 'keep the temporary directory')
     .option(
@@ -44,7 +44,7 @@ function buildProgram(): Command {
       'with 4 or more: lose two of them permanently and rebuild their replicas',
       unsignedOption(InvalidArgumentError),
     )
-    .action(async (folder: string, options: { keep?: boolean; engines?: number }) => {
+    .action(async (folder: string, options: { keep?: boolean; engines?: number; provider?: string }) => {
       process.exitCode = await runDemo(folder, options);
     });
   command('version', 'show the version', []).action(() => void process.stdout.write(`${versionLine('daos_local')}\n`));

@@ -198,10 +198,10 @@ describe('server configuration', () => {
       - {class: ram, scm_mount: /mnt/daos}
       - {class: nvme, bdev_list: ["0000:81:00.0"], bdev_number: 1, bdev_roles: [wal, meta]}
       - {class: nvme, bdev_list: ["0000:82:00.0"], bdev_roles: [data]}`;
-    const text = file({ control_metadata: '{path: /var/daos/config}', provider: 'ofi+verbs;ofi_rxm' }, engine({}, tiers));
+    const text = file({ control_metadata: '{path: /var/daos/config}', provider: 'ucx+dc_x' }, engine({}, tiers));
     const fault = faultOf(text);
     expect(fault.description).toBe(
-      'the configuration uses settings that this release does not support: control_metadata; provider ofi+verbs;ofi_rxm; engine 0: class nvme, bdev_roles',
+      'the configuration uses settings that this release does not support: control_metadata; provider ucx+dc_x; engine 0: class nvme, bdev_roles',
     );
     const storage = /engine 0: storage: (\[.*\])$/.exec(fault.resolution)?.[1] ?? '';
     expect(load(file({}, engine({}, ` ${storage}`))).engines[0]).toMatchObject({

@@ -7,7 +7,8 @@
  */
 import { connect, createServer, type Socket } from 'node:net';
 
-import { SocketReader, type ByteReceiver } from '../src/connection/socket_reader.js';
+import type { ByteReceiver } from '../src/provider/provider.js';
+import { SocketReader } from '../src/provider/sockets/socket_reader.js';
 
 const COPY_MAX = 16 * 1024;
 const READ_BYTES = 256 * 1024;

@@ -1,7 +1,5 @@
-import type { Socket } from 'node:net';
-
 import { DaosError } from '@daos/common';
-import { getLogger, memoryBudget, RateLimit, systemClock, systemRandom } from '@daos/gurt';
+import { assert, getLogger, memoryBudget, RateLimit, systemClock, systemRandom } from '@daos/gurt';
 
 import { uriOf } from './connection/address.js';
 import { BufferPool } from './connection/buffer_pool.js';
@@ -19,8 +17,7 @@ import { FrameStamper } from './frame_stamper.js';
 import { PrimaryGroup } from './group/primary_group.js';
 import { answerUriLookup, UriLookup } from './group/uri_lookup.js';
 import { HandlerTable, serve, serveOneWay, type ServedProtocol } from './call/handler_table.js';
-import { BULK_BUDGET_BYTES, ENGINE_BULK_BUDGET_BYTES, INBOUND_BYTES_MAX, TIMEOUT_MAX_MS } from './limits.js';
-import { Listener } from './connection/listener.js';
+import { BULK_BUDGET_BYTES, CONNECTIONS_MAX, ENGINE_BULK_BUDGET_BYTES, INBOUND_BYTES_MAX, TIMEOUT_MAX_MS } from './limits.js';
 import { netMetrics, type NetMetrics } from './net_metrics.js';
 import { SystemSecret } from './connection/proof.js';
 import type { CartListenOptions, CartOptions } from './options.js';
@@ -29,7 +26,8 @@ import { answerProtoQuery } from './protocol/proto_query.js';
 import { RequestMemory } from './call/request_memory.js';
 import { ServerConnection } from './connection/server_connection.js';
 import type { ServerSide } from './call/server_side.js';
-import { SocketReader } from './connection/socket_reader.js';
+import { openProvider } from './provider/choice.js';
+import type { Channel, ChannelListener } from './provider/provider.js';
 import { TlsIdentity, tlsFilesOf } from './connection/tls_identity.js';
 import {
   RpcFeature,
@@ -58,7 +56,7 @@ export function cartClient(options: CartOptions = {}): CartContext {
 /** A context that serves requests and calls. Throws DER_BUSY when the address is in use, DER_INVAL when it is none. */
 export async function cartListen(options: CartListenOptions): Promise<CartContext> {
   const context = new CartContext(options, options);
-  await context.listen(options.host, options.port);
+  await context.listen(options.host, options.port, options.provider);
   return context;
 }
 
@@ -80,7 +78,7 @@ export class CartContext implements RpcCaller {
   private readonly incoming = new Set<ServerConnection>();
   private readonly identity: TlsIdentity | undefined;
   private readonly metrics: NetMetrics;
-  private readonly listener: Listener;
+  private listener: ChannelListener | undefined;
   private closed = false;
   private readonly inFlightMax: number;
   private timeoutMs: number;
@@ -113,11 +111,6 @@ export class CartContext implements RpcCaller {
     this.onImpostor = listen?.onImpostor;
     const tls = options.tls ?? tlsFilesOf(process.env);
     this.identity = tls && TlsIdentity.load(tls);
-    this.listener = new Listener(
-      (socket) => this.accept(socket),
-      this.identity,
-      (error, socket) => this.refuse(error, socket),
-    );
     this.router = this.makeRouter();
     this.router.faultHook = options.faultHook;
     this.router.quota.setMax(rpcQuota);
@@ -136,13 +129,13 @@ export class CartContext implements RpcCaller {
 
   /** URI of tag 0 if this context's tag were 0: where it listens itself. Throws DER_UNINIT for a client. */
   get uri(): string {
-    const { address } = this.listener;
+    const address = this.listener?.address;
     if (!address) throw new DaosError('UNINIT', 'this context is not listening');
     return uriOf(address);
   }
 
   get port(): number {
-    return this.listener.address?.port ?? 0;
+    return this.listener?.address.port ?? 0;
   }
 
   get isClosed(): boolean {
@@ -356,7 +349,7 @@ export class CartContext implements RpcCaller {
    */
   async drain(timeoutMs: number): Promise<boolean> {
     this.serverSide.admission = 'draining';
-    void this.listener.close();
+    void this.listener?.close();
     const deadline = this.timer.now() + timeoutMs;
     this.regulateAll();
     while (this.serving > 0 && this.timer.now() < deadline) {
@@ -373,35 +366,31 @@ export class CartContext implements RpcCaller {
     this.closed = true;
     this.metrics.activeOf.delete(this.activeRpcs);
     this.router.close();
-    const stopped = this.listener.close();
+    const stopped = this.listener?.close();
     for (const connection of [...this.incoming]) connection.close(undefined);
-    this.listener.destroySecured();
+    this.listener?.abortHandshakes();
     this.timer.close();
     await stopped;
   }
 
   /** Called once by `cartListen`. */
-  async listen(host: string, port: number): Promise<void> {
+  async listen(host: string, port: number, provider?: string): Promise<void> {
+    assert(!this.listener, 'a context listens once');
     try {
-      await this.listener.listen(host, port);
+      const acceptor = { accept: this.accept.bind(this), refuse: this.refuse.bind(this) };
+      this.listener = await openProvider(provider, this.identity).listen({ host, port }, acceptor);
     } catch (error) {
       await this.close();
       throw error;
     }
   }
 
-  private accept(accepted: Socket): void {
-    if (this.closed) {
-      accepted.destroy();
-      return;
-    }
-    const input = new SocketReader();
-    const socket = this.identity ? accepted : input.adopt(accepted);
-    this.incoming.add(new ServerConnection(socket, socket === accepted ? undefined : input, this.serverSide));
+  private accept(channel: Channel): void {
+    if (this.closed || this.incoming.size >= CONNECTIONS_MAX) channel.close();
+    else this.incoming.add(new ServerConnection(channel, this.serverSide));
   }
 
-  private refuse(error: Error, socket: Socket): void {
-    const peer = socket.remoteAddress ?? 'a disconnected peer';
+  private refuse(error: Error, peer = 'a disconnected peer'): void {
     this.serverSide.complaints.run(`${peer} certificate`, () =>
       log.warn(`refusing ${peer}, which has no valid certificate: ${error.message}`),
     );
@@ -429,6 +418,7 @@ export class CartContext implements RpcCaller {
       identity: this.identity,
       metrics: this.metrics,
       onSilence: this.options.onSilence,
+      timer: this.timer,
       stamper: this.stamper,
     };
     const lookup = this.listens ? undefined : new UriLookup(this.group, this, this.options.random ?? systemRandom, this.metrics);

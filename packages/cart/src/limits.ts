@@ -38,6 +38,8 @@ export const CONNECT_TIMEOUT_MS = 10_000;
 export const HELLO_TIMEOUT_MS = 10_000;
 /** After so long without a byte the kernel asks whether the peer's host is still there; one that does not answer is gone. */
 export const SILENCE_MS_MAX = 60_000;
+/** TCP doubles the pause between retransmissions up to two minutes, for which a connection would stay silent after its link is back. */
+export const UNACKNOWLEDGED_MS_MAX = 15_000;
 /** How long a peer may take to read what is queued of a call that was given up. */
 export const LEAVE_TIMEOUT_MS = 5_000;
 /** Text of an error that travels. */

@@ -1,7 +1,8 @@
 import { isDaosError } from '@daos/common';
+import { SOCKET_PROVIDER, providerNamed } from '@daos/common/internal';
 import { telemetry, type Counter, type StatsGauge } from '@daos/gurt';
 
-const PROVIDER = 'ofi+tcp';
+const PROVIDER = providerNamed(process.env['D_PROVIDER'] ?? '') ?? SOCKET_PROVIDER;
 
 export type NetMetrics = ReturnType<typeof makeNetMetrics>;
 

@@ -35,6 +35,8 @@ export interface CartOptions extends Partial<CallLimits> {
 
 export interface CartListenOptions extends CartOptions {
   readonly hlc: Hlc;
+  /** `ofi+tcp` (sockets, the default), `ofi+verbs` or `libfabric+tcp`. Calls use the provider in the URI of their rank. */
+  readonly provider?: string | undefined;
   /** Address to listen on. */
   readonly host: string;
   /** Port of this very tag; 0 picks a free one. */

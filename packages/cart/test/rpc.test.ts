@@ -9,6 +9,7 @@ import { BULK_BUDGET_BYTES, BULK_PIECE_BYTES } from '../src/limits.js';
 import { cartClient, cartListen, INLINE_BYTES_MAX, type CartContext } from '../src/index.js';
 import { SWIM_PING } from '../src/swim/rpc.js';
 import { clientOf, ECHO, FAIL, MISSING, SLEEP, startServer, SUM, sumOf } from './helpers.js';
+import { describeProviders } from './provider/providers.js';
 
 const TO = { rank: 0, tag: 0 };
 
@@ -18,12 +19,12 @@ function pattern(length: number): Buffer {
   return bytes;
 }
 
-describe('a call', () => {
+describeProviders('a call', (where) => {
   let server: CartContext;
   let client: CartContext;
 
   beforeAll(async () => {
-    server = await startServer();
+    server = await startServer(where);
     client = clientOf(server);
   });
 
@@ -169,9 +170,9 @@ describe('a call', () => {
   });
 });
 
-describe('a connection', () => {
+describeProviders('a connection', (where) => {
   it('throws DER_UNREACH when nobody listens', async () => {
-    const server = await startServer();
+    const server = await startServer(where);
     const client = clientOf(server);
     await server.close();
     const error = (await client.call(TO, ECHO, { text: '', replyBytes: 0 }).catch((failure: unknown) => failure)) as DaosError;
@@ -200,7 +201,7 @@ describe('a connection', () => {
   });
 
   it('fails calls on the way with DER_HG when it breaks, and is made anew by the next call', async () => {
-    const server = await startServer();
+    const server = await startServer(where);
     const port = server.port;
     const client = clientOf(server);
     const lost = client.call(TO, SLEEP, { ms: 5000 });
@@ -208,14 +209,14 @@ describe('a connection', () => {
     await client.call(TO, ECHO, { text: '', replyBytes: 0 });
     await server.close();
     await lostToo;
-    const again = await startServer({ port });
+    const again = await startServer({ ...where, port });
     expect((await client.call(TO, ECHO, { text: 'again', replyBytes: 0 })).output.text).toBe('again');
     await client.close();
     await again.close();
   });
 
   it('limits the calls on the wire and sends the others in order', async () => {
-    const server = await startServer();
+    const server = await startServer(where);
     const client = clientOf(server, { inFlightMax: 4 });
     let most = 0;
     const watch = setInterval(() => (most = Math.max(most, server.serving)), 1);
@@ -228,7 +229,7 @@ describe('a connection', () => {
   });
 
   it('lets requests wait while the server is not open yet', async () => {
-    const server = await startServer({ closedAtFirst: true });
+    const server = await startServer({ ...where, closedAtFirst: true });
     const client = clientOf(server);
     let done = false;
     const call = client.call(TO, ECHO, { text: 'x', replyBytes: 0 }).then(() => (done = true));
@@ -241,7 +242,7 @@ describe('a connection', () => {
   });
 
   it('finishes what is being served when it drains, and refuses new requests with DER_UNREACH', async () => {
-    const server = await startServer();
+    const server = await startServer(where);
     const client = clientOf(server);
     const slow = client.call(TO, SLEEP, { ms: 100 });
     await until(() => server.serving !== 0, 1);
@@ -254,7 +255,7 @@ describe('a connection', () => {
   });
 
   it('ends draining when it is closed meanwhile', async () => {
-    const other = await startServer();
+    const other = await startServer(where);
     const caller = clientOf(other);
     const cut = expect(caller.call(TO, SLEEP, { ms: 10_000 })).rejects.toMatchObject({ der: 'HG' });
     await until(() => other.serving !== 0, 5);
@@ -266,13 +267,13 @@ describe('a connection', () => {
   });
 
   it('throws DER_BUSY for an address in use', async () => {
-    const server = await startServer();
-    await expect(startServer({ port: server.port })).rejects.toMatchObject({ der: 'BUSY' });
+    const server = await startServer(where);
+    await expect(startServer({ ...where, port: server.port })).rejects.toMatchObject({ der: 'BUSY' });
     await server.close();
   });
 
   it('fails calls with DER_CANCELED when the caller closes', async () => {
-    const server = await startServer();
+    const server = await startServer(where);
     const client = clientOf(server);
     const call = client.call(TO, SLEEP, { ms: 1000 });
     const outcome = expect(call).rejects.toMatchObject({ der: 'CANCELED' });
@@ -284,7 +285,7 @@ describe('a connection', () => {
   });
 
   it('drops a rank that left the group, with its calls', async () => {
-    const server = await startServer();
+    const server = await startServer(where);
     const client = clientOf(server);
     const call = client.call(TO, SLEEP, { ms: 1000 });
     const outcome = expect(call).rejects.toMatchObject({ der: 'OOG' });
@@ -297,10 +298,10 @@ describe('a connection', () => {
   });
 });
 
-describe('bulk data', () => {
+describeProviders('bulk data', (where) => {
   it('never takes more memory than the budget, and all requests succeed in turn', async () => {
     const budget = 3 * 1024 * 1024;
-    const server = await startServer({ bulkBudgetBytes: budget });
+    const server = await startServer({ ...where, bulkBudgetBytes: budget });
     const client = clientOf(server);
     let most = 0;
     let [active, queued] = [0, 0];
@@ -325,7 +326,7 @@ describe('bulk data', () => {
   });
 
   it('gives memory back when the client goes away in the middle', async () => {
-    const server = await startServer();
+    const server = await startServer(where);
     const block = Buffer.alloc(30 * 1024 * 1024);
     const clients = Array.from({ length: 4 }, () => clientOf(server));
     const calls = clients.map((client) => client.call(TO, SUM, {}, { data: [block] }).catch((error: Error) => error));
@@ -338,7 +339,7 @@ describe('bulk data', () => {
   });
 
   it('gives up pulling when the caller has given up', async () => {
-    const server = await startServer({ bulkBudgetBytes: 1024 * 1024 });
+    const server = await startServer({ ...where, bulkBudgetBytes: 1024 * 1024 });
     const client = clientOf(server);
     const controller = new AbortController();
     const first = client.call(TO, SUM, {}, { data: [Buffer.alloc(40 * 1024 * 1024)], signal: controller.signal });

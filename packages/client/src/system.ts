@@ -1,4 +1,5 @@
 import { cartClient, tlsFilesOf, type CartContext, type GroupMember, type TlsFiles } from '@daos/cart';
+import { checkProvider } from '@daos/cart/internal';
 import { DaosError, Hlc, type Uuid } from '@daos/common';
 import type { Environment } from '@daos/gurt';
 import { dcMgmtPoolFind, dcMgmtPoolList } from '@daos/mgmt/dc';
@@ -30,6 +31,7 @@ export class ClientSystem implements DcSystem {
   ) {
     const environment = environmentOf(attached);
     this.tls = tlsFilesOf(environment);
+    if (attached.provider !== '') checkProvider(attached.provider, { isSecure: this.tls !== undefined });
     this.cart = cartClient({ environment, onSilence: () => void this.refreshRanks(), ...(this.tls && { tls: this.tls }) });
     this.setMembers(attached.members);
   }

@@ -5,3 +5,4 @@ export { isExtraProperty, isQuotaProperty } from './property/container_property.
 /** Stands for the host of a rank whose address is not known. It is never dialed, and for older clients the kernel refuses it. */
 export const UNKNOWN_HOST = '255.255.255.255';
 export { SNAPSHOT_PERIODS, scheduledCount, type SnapshotPeriod } from './property/snapshot_schedule.js';
+export { LIBFABRIC_PROVIDERS, PROVIDERS, SOCKET_PROVIDER, providerNamed } from './providers.js';

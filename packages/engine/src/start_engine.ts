@@ -128,11 +128,13 @@ class EngineRun implements RunningEngine {
 
   private async startXstreams(): Promise<void> {
     const { options, host, port } = this;
+    const { provider } = options;
     mkdirSync(options.storageDir, { recursive: true });
     const clock = new EngineClock(options.storageDir, options.standalone !== undefined);
     this.clock = clock;
     const modules = await loadModules(options.modules);
     const cart = await cartListen({
+      provider,
       host,
       port,
       tag: 0,
@@ -170,7 +172,7 @@ class EngineRun implements RunningEngine {
     const watch = watchSettings(process.env);
     const beats = Heartbeats.create(options.targetCount);
     this.beating = beats.start(0, beatPeriodMs(watch));
-    await this.startSwim(xs, { host, port: port + TAG_SWIM, clock: clock.start, beats: beats.memory, watch });
+    await this.startSwim(xs, { provider, host, port: port + TAG_SWIM, clock: clock.start, beats: beats.memory, watch });
     await this.startHelpers(xs, constants, lines);
     await this.startTargets(xs, constants, (target) => ({
       clock: clock.start,
@@ -210,11 +212,20 @@ class EngineRun implements RunningEngine {
     own: (target: number) => Pick<TargetStart, 'clock' | 'beats' | 'watch' | 'helpers' | 'cpus'>,
   ): Promise<void> {
     const { options, host, port } = this;
+    const { provider } = options;
     const script = new URL('./xstream/target_worker.js', import.meta.url);
     await this.startAll(
       this.threads,
       Array.from({ length: constants.targetCount }, (_, target) => {
-        const data: TargetStart = { target, constants, modules: options.modules, host, port: port + targetTag(target), ...own(target) };
+        const data: TargetStart = {
+          target,
+          constants,
+          modules: options.modules,
+          provider,
+          host,
+          port: port + targetTag(target),
+          ...own(target),
+        };
         return this.startThread(xs, { name: `daos_io_${target}`, subject: `target ${target}`, script, data, ports: data.helpers });
       }),
     );

@@ -216,6 +216,8 @@ export interface EngineOptions {
   /** The CPUs to which all threads of the process are pinned, and those of each target. Default: no pinning. */
   readonly cpus?: readonly number[];
   readonly targetCpus?: readonly (readonly number[])[];
+  /** The fabric provider that it listens with. Default: `ofi+tcp`. */
+  readonly provider?: string;
   /** Address and port of tag 0; tag t listens on port + t. Port 0 picks a free range. Default 127.0.0.1:0. */
   readonly host?: string;
   readonly port?: number;

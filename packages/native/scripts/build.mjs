@@ -1,7 +1,7 @@
 // @ts-check
 // The nx target `addon`: builds the addon from source with node-gyp.
 import { spawnSync } from 'node:child_process';
-import { existsSync } from 'node:fs';
+import { existsSync, rmSync } from 'node:fs';
 import { createRequire } from 'node:module';
 import { delimiter, dirname, join } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -40,6 +40,8 @@ function main() {
     );
     return 1;
   }
+  // make cannot tell that libfabric's headers have been installed since
+  rmSync(join(ROOT, 'build/Release/obj.target/daos_native/src/cc/fabric'), { recursive: true, force: true });
   const gyp = createRequire(import.meta.url).resolve('node-gyp/bin/node-gyp.js');
   const nodedir = nodeDir();
   const args = [gyp, 'configure', 'build', '--release', '--jobs=max', '--loglevel=error', ...(nodedir ? [`--nodedir=${nodedir}`] : [])];

@@ -1,3 +1,4 @@
+import type { Libfabric } from './fabric.js';
 import { loadAddon } from './load_addon.js';
 
 /** What the C++ half exports. Offsets and lengths are bytes; -1 means "would have to wait". */
@@ -57,6 +58,10 @@ interface Addon {
   peerCredentials(fd: number): PeerCredentials;
   closeFd(fd: number): void;
   lockTake(path: string): ProcessLockHandle;
+  /** Only where it was built with libfabric's headers. */
+  readonly loadFabric?: () => Libfabric;
+  zeroRange(fd: number, offset: number, length: number): Promise<number>;
+  tryLock(fd: number): boolean;
   lockRelease(lock: ProcessLockHandle): void;
   userNames(uid: number, gid: number): Promise<UserNames>;
   xattrList(path: Uint8Array): Uint8Array[];

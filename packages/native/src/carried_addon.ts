@@ -7,7 +7,7 @@ import { fileURLToPath } from 'node:url';
 import { errorMessage } from '@daos/gurt';
 
 /** Both as in `binding.gyp`. */
-export const UNITS = ['bindings', 'checksum/crc', 'checksum/digest_kernels', 'erasure/galois_kernel'];
+export const UNITS = ['bindings', 'checksum/crc', 'checksum/digest_kernels', 'erasure/galois_kernel', 'fabric/fabric'];
 const COMPILER_OPTIONS = [
   ...['-std=gnu++17', '-O3', '-fPIC', '-shared', '-s', '-pthread'],
   ...['-DNAPI_VERSION=8', '-DNODE_ADDON_API_CPP_EXCEPTIONS', '-DNODE_API_SWALLOW_UNTHROWABLE_EXCEPTIONS'],

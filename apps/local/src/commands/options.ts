@@ -27,7 +27,7 @@ export interface MountFlags {
 export interface StartFlags
   extends
     MountFlags,
-    Pick<FolderOptions, 'dir' | 'targets' | 'engines' | 'servers' | 'port' | 'fabricPort' | 'listen'>,
+    Pick<FolderOptions, 'dir' | 'targets' | 'engines' | 'servers' | 'port' | 'fabricPort' | 'provider' | 'listen'>,
     Omit<LocalGatewayOptions, 'host' | 'credentials' | 'signal'> {
   readonly size?: bigint;
   readonly insecure?: boolean;
@@ -43,6 +43,10 @@ const absolute = (path: string): string => resolve(path);
 
 export function dirOption(): Option {
   return option('--dir <dir>', 'directory of the system: configuration, sockets, logs, data').default('.daos');
+}
+
+export function providerOption(): Option {
+  return option('--provider <name>', 'fabric provider: ofi+tcp (sockets, the default) or libfabric+tcp');
 }
 
 export function mountOptions(): Option[] {
@@ -63,6 +67,7 @@ export function startOptions(): Option[] {
     // Kubernetes sets DAOS_LOCAL_PORT for a service named daos-local.
     option('--port <port>', 'TCP port of the control plane; default: a free one').env(`${PREFIX}CONTROL_PORT`).argParser(unsigned),
     option('--fabric-port <port>', 'first TCP port of the engines; default: a free range').argParser(unsigned),
+    providerOption(),
     option('--insecure', 'use no certificates: every account of the host can then administer the system'),
     option('--snapshots <schedule>', 'snapshots to keep of home and of each --bucket, such as hourly=24,daily=7; or off').argParser(
       checkSchedule,

@@ -1,9 +1,7 @@
+import { providerNamed } from '@daos/common/internal';
 import { Fault } from '@daos/control';
 
 import type { EngineSection, ServerFile, StorageTier } from './schema.js';
-
-/** `ofi_rxm` is a layer that libfabric adds to this provider by itself. */
-const PROVIDER = /^ofi\+(tcp|sockets)(;ofi_rxm)?$/;
 
 /** True when the file is for DAOS's way of keeping metadata on SSDs: the usual one for servers without persistent memory. */
 export function isForMetadataOnSsd({ control_metadata: metadata, engines }: ServerFile): boolean {
@@ -20,7 +18,7 @@ export function refuseUnsupported(file: ServerFile): void {
     ...(metadata?.path || metadata?.device ? ['control_metadata'] : []),
     ...(faultCallback === '' ? [] : ['fault_cb (a script)']),
     ...providers(file)
-      .filter((name) => !PROVIDER.test(name))
+      .filter((name) => providerNamed(name) === undefined)
       .map((name) => `provider ${name}`),
     ...perEngine(file.engines),
   ];
@@ -50,7 +48,7 @@ function perEngine(engines: readonly EngineSection[]): string[] {
 }
 
 function hardwareOf(tiers: readonly StorageTier[]): string[] {
-  const classes = new Set(tiers.map((tier) => tier.class).filter((name) => name === 'dcpm' || name === 'nvme' || name === 'kdev'));
+  const classes = new Set(tiers.map((tier) => tier.class).filter((name) => name === 'dcpm' || name === 'nvme'));
   return [...[...classes].map((name) => `class ${name}`), ...(tiers.some((tier) => tier.bdev_roles?.length) ? ['bdev_roles'] : [])];
 }
 
@@ -65,7 +63,7 @@ function adviceFor(file: ServerFile): string {
   const sections = concerned.map(([index]) => `engine ${index}: storage: ${storageText(index)}`);
   return [
     ...(remove.length > 0 ? [`remove ${remove.join(' and ')}`] : []),
-    ...(providers(file).some((name) => !PROVIDER.test(name)) ? ['set provider: ofi+tcp'] : []),
+    ...(providers(file).some((name) => providerNamed(name) === undefined) ? ['set provider: ofi+tcp'] : []),
     ...(sections.length > 0 ? [`use directories on a file system (sizes in GiB), ${sections.join('; ')}`] : []),
   ].join('; ');
 }

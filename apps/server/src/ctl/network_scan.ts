@@ -1,12 +1,12 @@
 import { readFileSync } from 'node:fs';
 import { networkInterfaces } from 'node:os';
 
+import { isProviderUsable } from '@daos/cart/internal';
 import { DaosError } from '@daos/common';
+import { PROVIDERS } from '@daos/common/internal';
 import { usableCpus } from '@daos/gurt';
 import type { FabricInterface, NetworkScanReq, NetworkScanResp } from '@daos/proto/ctl/network';
 
-/** Providers that engines can use, the best first. */
-const PROVIDERS = ['ofi+tcp'];
 const ALL_PROVIDERS = 'all';
 /** ARP hardware types. */
 const NET_CLASS_ETHERNET = 1;
@@ -24,7 +24,9 @@ export function networkScan({ provider, excludeinterfaces }: NetworkScanReq): Ne
     .map(([device]) => ({ device, netdevclass: hardwareType(device), numanode: numaNode(device) }));
   const others = devices.filter(({ netdevclass }) => netdevclass !== NET_CLASS_LOOPBACK);
   const interfaces: FabricInterface[] = wanted.flatMap((name, priority) =>
-    (others.length > 0 ? others : devices).map((device) => ({ ...device, provider: name, priority })),
+    (others.length > 0 ? others : devices)
+      .filter(({ device }) => isProviderUsable(name, device))
+      .map((device) => ({ ...device, provider: name, priority })),
   );
   const numacount = numaNodeCount();
   return { interfaces, numacount, corespernuma: Math.floor(usableCpus() / numacount) };

@@ -1,3 +1,4 @@
+import { checkProvider } from '@daos/cart/internal';
 import { networkInterfaces } from 'node:os';
 
 import type { RankSet } from '@daos/control';
@@ -32,6 +33,8 @@ export class Harness {
     this.instances = engines.map(
       (config) => new EngineInstance(config, { ...options, fabricHost: interfaceAddress(config.fabricInterface) }),
     );
+    const isSecure = options.certificates.secure_fabric;
+    for (const { config, fabricHost } of this.instances) checkProvider(config.provider, { isSecure, host: fabricHost });
     const exclusively = (run: () => Promise<void>) => this.changeStorage(run);
     this.mountWatches = this.instances.map(
       (instance) => new MountWatch(instance, { log: options.log, exclusively, stopTimeoutMs: STOP_TIMEOUT_MS }),

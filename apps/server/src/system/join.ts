@@ -20,7 +20,7 @@ import { replacedUuidAfter } from './replacement.js';
 import { isRetired, refuseRetiredStorage } from './retired_ranks.js';
 import { SystemOp, type SystemChange, type SystemState } from './system_state.js';
 
-/** Attribute that holds the fabric providers of the system; the first member sets it. */
+/** Attribute that holds the fabric providers of the system; it follows the members when they all agree. */
 export const ATTR_PROVIDERS = 'mgmt.fabric_providers';
 
 const ADDRESS_RE = /^[^:]+:\d+$/;
@@ -87,7 +87,8 @@ function checkRequest(state: SystemState, request: JoinReq): void {
   FaultDomain.parse(request.srvFaultDomain);
   const provider = providerOfUri(request.uri);
   const expected = state.attributes.get(ATTR_PROVIDERS);
-  if (expected !== undefined && provider !== expected) {
+  // members change providers one at a time: each is called with the one in its URI
+  if (expected !== undefined && provider !== expected && !state.memberByUuid(request.uuid)) {
     throw new Error(
       `engine uses fabric provider "${provider}", the system uses "${expected}": correct the configuration of ${request.addr}`,
     );

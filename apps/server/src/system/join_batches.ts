@@ -114,6 +114,8 @@ export class JoinBatches {
 
 function settleProviders({ attributes, members }: SystemState): SystemChange | undefined {
   const first = members.find(({ fabricUri }) => fabricUri !== '');
-  if (!first || attributes.has(ATTR_PROVIDERS)) return undefined;
-  return { op: SystemOp.UPDATE_ATTRIBUTES, attributes: { [ATTR_PROVIDERS]: providerOfUri(first.fabricUri) } };
+  const provider = first && providerOfUri(first.fabricUri);
+  if (provider === undefined || provider === attributes.get(ATTR_PROVIDERS)) return undefined;
+  if (members.some(({ fabricUri }) => fabricUri !== '' && providerOfUri(fabricUri) !== provider)) return undefined;
+  return { op: SystemOp.UPDATE_ATTRIBUTES, attributes: { [ATTR_PROVIDERS]: provider } };
 }

@@ -17,7 +17,9 @@ export class Call {
   /** Sum of `RpcFeature`s. */
   readonly features: number;
   settled = false;
-  /** It has failed, and its caller hears of it when the last of its data has left this process. */
+  /** Pieces of its data that the peer can read by RMA. A server may reply before it has read them. */
+  exposedPieces = 0;
+  /** It has ended, and its caller hears of it when no transfer uses its memory any more. */
   isLeaving = false;
   /** Place in the table of the connection; -1 while it waits. */
   slot = -1;

@@ -232,8 +232,9 @@ export class BulkPull {
       this.giveUpWaiting = undefined;
     } else if (this.isGranted) {
       this.isGranted = false;
-      if (this.landing) this.connection.abandonLanding(this.landing);
-      if (this.buffer && !isAmong(this.buffer, sent)) side.pool.give(this.buffer);
+      // memory that a transfer still writes to is left to the garbage collector
+      const isFree = !this.landing || this.connection.abandonLanding(this.landing);
+      if (isFree && this.buffer && !isAmong(this.buffer, sent)) side.pool.give(this.buffer);
       this.buffer = undefined;
       this.budget.release(this.length);
     }

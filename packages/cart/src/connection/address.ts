@@ -1,9 +1,12 @@
 import { networkInterfaces } from 'node:os';
 
 import { DaosError } from '@daos/common';
+import { SOCKET_PROVIDER, providerNamed } from '@daos/common/internal';
 
 /** Where a context listens. */
 export interface Address {
+  /** Default: sockets. */
+  readonly provider?: string;
   readonly host: string;
   readonly port: number;
 }
@@ -18,13 +21,14 @@ export function tagAddress(uri: string, tag: number): Address {
   if (!match?.[1] || !(port > 0 && port < 65_536)) {
     throw new DaosError('INVAL', `"${uri}" is not a fabric URI such as ofi+tcp://HOST:PORT`);
   }
-  return { host: match[1].replace(/^\[|\]$/g, ''), port };
+  const provider = providerNamed(uri.slice(0, uri.indexOf(':'))) ?? SOCKET_PROVIDER;
+  return { ...(provider !== SOCKET_PROVIDER && { provider }), host: match[1].replace(/^\[|\]$/g, ''), port };
 }
 
 /** URI of a context at an address. */
 export function uriOf(address: Address): string {
   const host = address.host.includes(':') ? `[${address.host}]` : address.host;
-  return `ofi+tcp://${host}:${address.port}`;
+  return `${address.provider ?? SOCKET_PROVIDER}://${host}:${address.port}`;
 }
 
 /**

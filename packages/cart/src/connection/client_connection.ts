@@ -1,20 +1,19 @@
-import type { Socket } from 'node:net';
-
 import { DaosError } from '@daos/common';
 
 import { BodyReader } from '../wire/body_reader.js';
 import type { Call } from '../call/call.js';
 import { CallTable } from '../call/call_table.js';
+import type { DeadlineTimer } from '../call/deadline_timer.js';
 import { Connection, type ConnectionSide } from './connection.js';
 import { DEADLINE_GRACE_MS, wireTime } from '../wire/deadline.js';
 import { FrameFlag, FrameType, HEADER_BYTES, NO_RANK, type FrameHeader } from '../wire/frame.js';
 import { sliceBlocks } from '../wire/frame_writer.js';
 import { ERROR_BODY, HELLO, HELLO_REPLY, helloSelf, versionText } from '../wire/hello.js';
-import { INLINE_BYTES_MAX, TIMEOUT_MAX_MS } from '../limits.js';
+import { INLINE_BYTES_MAX, LEAVE_TIMEOUT_MS, TIMEOUT_MAX_MS } from '../limits.js';
 import { PeerClock } from './peer_clock.js';
 import type { SystemSecret } from './proof.js';
 import { ServerProof } from './server_proof.js';
-import type { SocketReader } from './socket_reader.js';
+import type { Channel } from '../provider/provider.js';
 import type { TlsIdentity } from './tls_identity.js';
 import { RpcFeature, type Endpoint } from '../types.js';
 
@@ -24,6 +23,7 @@ const KEEP_RATIO = 4;
 
 /** What a connection needs to know of its context. */
 export interface ClientSide extends ConnectionSide {
+  readonly timer: DeadlineTimer;
   /** Undefined: connections are not protected. */
   readonly identity: TlsIdentity | undefined;
   /** See `CartOptions`. */
@@ -32,7 +32,7 @@ export interface ClientSide extends ConnectionSide {
   readonly onSilence?: (() => void) | undefined;
 }
 
-/** A connected socket towards one endpoint, with the calls that are on it. */
+/** A channel towards one endpoint, with the calls that are on it. */
 export class ClientConnection extends Connection {
   readonly calls = new CallTable();
   /** The next reply tells how the peer's clock stands; asking each would cost too much. */
@@ -55,8 +55,7 @@ export class ClientConnection extends Connection {
    * that it belongs to the system. `onEnd` when the connection is lost, with what is unsettled.
    */
   constructor(
-    socket: Socket,
-    input: SocketReader | undefined,
+    channel: Channel,
     private readonly side: ClientSide,
     to: Endpoint,
     private readonly onAnswer: () => void,
@@ -64,8 +63,8 @@ export class ClientConnection extends Connection {
     private readonly onEnd: (error: DaosError) => void,
     private readonly onRoom: () => void,
   ) {
-    super(socket, input, side);
-    this.start();
+    super(channel, side);
+    channel.start(this);
     const { header } = this.writer;
     HELLO.write(this.writer.begin(), helloSelf());
     side.stamper.stamp(header);
@@ -124,10 +123,26 @@ export class ClientConnection extends Connection {
     call.succeed(undefined, NOTHING);
   }
 
-  /** Forgets a call that was settled before its reply came; the reply will be thrown away. */
-  drop(call: Call): void {
+  /** Fails a call before its reply came; the reply will be thrown away. */
+  cancel(call: Call, error: DaosError): void {
     this.calls.remove(call);
-    if (call.target) this.abandonLanding(call.target);
+    const isLanding = call.target !== undefined && !this.abandonLanding(call.target);
+    if (isLanding || (this.isSending && call.dataLength > 0)) this.settleLater(call, () => call.fail(error), error);
+    else call.fail(error);
+  }
+
+  /**
+   * The caller may reuse its memory once the call is settled, so transfers have to end before: the peer would store what is there then, or
+   * overwrite it. A peer that does not complete them loses the connection.
+   */
+  private settleLater(call: Call, settle: () => void, cause?: Error): void {
+    call.isLeaving = true;
+    const stop = this.side.timer.after(LEAVE_TIMEOUT_MS, () => this.close(cause));
+    const done = (): void => {
+      stop();
+      settle();
+    };
+    this.afterSent(() => this.channel.afterLanding(done));
   }
 
   landing = (header: FrameHeader): Uint8Array | undefined => {
@@ -172,7 +187,7 @@ export class ClientConnection extends Connection {
     this.onEnd(error);
   }
 
-  protected onDrain(): void {
+  onDrain(): void {
     this.onRoom();
   }
 
@@ -185,18 +200,23 @@ export class ClientConnection extends Connection {
       if (this.isClockDue) this.observeClock(header);
       this.side.stamper.merge(header.hlcHigh, header.hlcLow, call.rpc.opcode);
       if (header.value !== 0) {
-        call.fail(DaosError.fromStatus(header.value, ERROR_BODY.read(this.reader).message));
+        this.failReplied(call, DaosError.fromStatus(header.value, ERROR_BODY.read(this.reader).message));
       } else {
         const output = call.rpc.reply.read(this.reader);
-        call.succeed(
-          output,
-          landed ?? (header.dataLength === 0 ? NOTHING : shortData(call, buf, dataStart, dataStart + header.dataLength, isShared)),
-        );
+        const data =
+          landed ?? (header.dataLength === 0 ? NOTHING : shortData(call, buf, dataStart, dataStart + header.dataLength, isShared));
+        if (call.exposedPieces > 0) this.settleLater(call, call.succeed.bind(call, output, data));
+        else call.succeed(output, data);
       }
     } catch (error) {
-      call.fail(error);
+      this.failReplied(call, error);
     }
     this.onRoom();
+  }
+
+  private failReplied(call: Call, error: unknown): void {
+    if (call.exposedPieces > 0) this.settleLater(call, () => call.fail(error));
+    else call.fail(error);
   }
 
   /** The server asks for a piece of a request's data. */
@@ -215,6 +235,9 @@ export class ClientConnection extends Connection {
     out.value = valid ? 0 : new DaosError('CANCELED').status;
     writer.end(valid ? sliceBlocks(call.data, offset, length) : undefined, valid ? length : 0);
     this.touch();
+    if (!valid || !this.channel.exposesMemory) return;
+    call.exposedPieces++;
+    this.afterSent(() => call.exposedPieces--);
   }
 
   private onHelloReply(header: FrameHeader, nonce: Uint8Array): void {

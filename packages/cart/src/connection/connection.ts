@@ -1,5 +1,3 @@
-import type { Socket } from 'node:net';
-
 import type { Hlc } from '@daos/common';
 
 import { expectMessage } from './busy_poll.js';
@@ -9,12 +7,10 @@ import { wireTime } from '../wire/deadline.js';
 import type { FrameReceiver } from '../wire/frame_parser.js';
 import { FrameParser } from '../wire/frame_parser.js';
 import { FrameWriter } from '../wire/frame_writer.js';
-import { SILENCE_MS_MAX, UNSENT_BYTES_HIGH } from '../limits.js';
+import { UNSENT_BYTES_HIGH } from '../limits.js';
 import type { NetMetrics } from '../net_metrics.js';
-import { tuneSocket } from './send_buffer.js';
-import type { ByteReceiver, SocketReader } from './socket_reader.js';
+import type { Channel, ChannelReceiver } from '../provider/provider.js';
 
-const NOTHING = new Uint8Array(0);
 /**
  * Of many requests that came at once, the first replies leave when they have waited so long, which is looked at after so many: the peer works on
  * them meanwhile. Else both take turns with all of them, and each is idle for half of the time.
@@ -45,8 +41,8 @@ export interface ConnectionSide {
   readonly stamper: FrameStamper;
 }
 
-/** What the two ends of a connection have in common: a socket, a parser of what comes, a writer of what goes. */
-export abstract class Connection implements FrameReceiver, ByteReceiver {
+/** What the two ends of a connection have in common: a channel, a parser of what comes, a writer of what goes. */
+export abstract class Connection implements FrameReceiver, ChannelReceiver {
   readonly writer: FrameWriter;
   protected readonly parser = new FrameParser(this);
   /** Wire time when the chunk came whose frames are being handled: the clock is read once for all of them. */
@@ -61,10 +57,8 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   /** Whose memory waits in the writer: told when it is read no more. */
   private readonly lenders: (() => void)[] = [];
 
-  /** `input` is what the socket was made with; without it, its `data` events tell what came. */
   constructor(
-    protected readonly socket: Socket,
-    private readonly input: SocketReader | undefined,
+    protected readonly channel: Channel,
     private readonly common: ConnectionSide,
   ) {
     this.writer = new FrameWriter(common.metrics.frames);
@@ -77,7 +71,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   /** Called once, when nothing will come or go any more. */
   protected abstract onClosed(cause: Error | undefined): void;
   /** Unsent bytes fell below the limit. */
-  protected abstract onDrain(): void;
+  abstract onDrain(): void;
   /** False when this side has nothing to write before more has come. */
   protected abstract readonly hasMoreToSay: boolean;
 
@@ -90,40 +84,26 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
 
   /** True when so much is unsent that no more work should be taken on. */
   get isCongested(): boolean {
-    return this.socket.writableLength + this.writer.attachedBytes > UNSENT_BYTES_HIGH;
+    return this.channel.unsentBytes + this.writer.attachedBytes > UNSENT_BYTES_HIGH;
   }
 
   /** Memory of others is being read, or will be, to be sent. */
   get isSending(): boolean {
-    return this.socket.writableLength + this.writer.attachedBytes > 0;
+    return this.channel.unsentBytes + this.writer.attachedBytes > 0;
   }
 
   /** Calls `done` when all that was written so far has left the process, or never will. */
   afterSent(done: () => void): void {
     if (!this.writer.isEmpty) this.sendWritten();
-    this.socket.write(NOTHING, done);
+    this.channel.afterSent(done);
   }
 
   /** Calls `done` when no memory is read any more that was written so far: at once when all of it was copied. */
   protected afterRead(done: () => void): void {
     if (this.closed) done();
     else if (this.writer.attachedBytes > 0) this.lenders.push(done);
-    else if (this.socket.writableLength > 0) this.socket.write(NOTHING, done);
+    else if (this.channel.unsentBytes > 0) this.channel.afterSent(done);
     else done();
-  }
-
-  /** Starts to read and write; the socket is connected. */
-  protected start(): void {
-    const { socket, input } = this;
-    socket.setNoDelay(true);
-    socket.setKeepAlive(true, SILENCE_MS_MAX);
-    tuneSocket(socket);
-    if (input) input.receiver = this;
-    else socket.on('data', (chunk: Buffer) => this.take(() => this.parser.feed(chunk))).resume();
-    socket.on('drain', () => this.onDrain());
-    socket.on('error', (error) => this.close(error));
-    socket.on('end', () => this.close(undefined));
-    socket.on('close', () => this.close(undefined));
   }
 
   /** A frame was written: it leaves at once if calls come one at a time, else with a part of many or at the end of this turn or chunk. */
@@ -143,7 +123,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     this.scheduled = false;
     if (this.closed) return;
     if (!this.writer.isEmpty) this.sendWritten();
-    if (this.socket.writableLength === 0) this.onDrain();
+    if (this.channel.unsentBytes === 0) this.onDrain();
   }
 
   /** One more frame is written, and others may follow in this turn. */
@@ -157,43 +137,39 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
   }
 
   private sendWritten(): void {
-    const blocks = this.writer.take();
-    const { socket } = this;
-    if (blocks.length === 1) {
-      socket.write(blocks[0] as Uint8Array);
-    } else {
-      socket.cork();
-      for (const block of blocks) socket.write(block);
-      socket.uncork();
-    }
-    const isQueued = socket.writableLength > 0;
+    this.channel.send(this.writer.take());
+    const isQueued = this.channel.unsentBytes > 0;
     if (this.lenders.length > 0) this.tellLenders(isQueued);
     if (isQueued) return;
-    // Nothing left in the stream: the kernel has copied it all, the slab is free again.
+    // Nothing left in the stream: the provider has copied it all, the slab is free again.
     this.writer.recycle();
     expectMessage();
   }
 
   private tellLenders(isQueued: boolean): void {
     const lenders = this.lenders.splice(0);
-    if (isQueued) this.socket.write(NOTHING, () => callAll(lenders));
+    if (isQueued) this.channel.afterSent(() => callAll(lenders));
     else callAll(lenders);
   }
 
   /** Sends what was written and closes, whether or not the peer does. */
   closeAfterFlush(): void {
     this.flush();
-    this.socket.destroySoon();
+    this.channel.closeAfterSent();
     this.close(undefined, false);
   }
 
   close(cause: Error | undefined, destroy = true): void {
-    if (destroy) this.socket.destroy();
+    if (destroy) this.channel.close();
     if (this.closed) return;
     this.closed = true;
     this.parser.stop();
     callAll(this.lenders.splice(0));
     this.onClosed(cause);
+  }
+
+  receive(chunk: Buffer): void {
+    this.take(() => this.parser.feed(chunk));
   }
 
   receiveShared(buffer: Buffer, length: number): void {
@@ -208,9 +184,9 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
     this.take(() => this.parser.landed(length));
   }
 
-  /** Data that is landing in `place`, if it is, is thrown away from now on: nothing writes there any more. */
-  abandonLanding(place: Uint8Array): void {
-    if (this.parser.abandon(place)) this.input?.leaveLanding(this.socket);
+  /** Data that is landing in `place`, if it is, is thrown away from now on. False while a transfer still writes there. */
+  abandonLanding(place: Uint8Array): boolean {
+    return !this.parser.abandon(place) || this.channel.leaveLanding();
   }
 
   /** Deadlines are told in the time that peers see in the HLC of messages, which may be ahead of the host's clock. */
@@ -233,7 +209,7 @@ export abstract class Connection implements FrameReceiver, ByteReceiver {
       this.isTaking = false;
     }
     if (this.writer.isEmpty) return;
-    if (this.input?.isDrained && !this.hasMoreToSay) this.flush();
+    if (this.channel.isDrained && !this.hasMoreToSay) this.flush();
     else this.touch();
   }
 }

@@ -1,14 +1,13 @@
-import { Socket, connect } from 'node:net';
-
 import { DaosError } from '@daos/common';
 import { UNKNOWN_HOST } from '@daos/common/internal';
 
-import { isLocalHost, unixName, type Address } from './address.js';
+import type { Address } from './address.js';
 import type { Call } from '../call/call.js';
 import { ClientConnection, type ClientSide } from './client_connection.js';
 import type { DeadlineTimer, Ticking } from '../call/deadline_timer.js';
-import { CONNECT_TIMEOUT_MS, LEAVE_TIMEOUT_MS, QUEUE_MAX } from '../limits.js';
-import { SocketReader } from './socket_reader.js';
+import { CONNECT_TIMEOUT_MS, QUEUE_MAX } from '../limits.js';
+import { openProvider } from '../provider/choice.js';
+import type { Channel, Provider } from '../provider/provider.js';
 import { RpcFeature, type Endpoint } from '../types.js';
 
 /** An address that has vanished resets no connection, so its calls would otherwise wait for their whole timeout. */
@@ -22,19 +21,24 @@ export class Outgoing implements Ticking {
   private queue: Call[] = [];
   private queueHead = 0;
   private connection: ClientConnection | undefined;
-  private connecting: Socket | undefined;
+  private readonly provider: Provider;
+  /** Set until the connection is ready; ends the attempt. */
+  private connecting: (() => void) | undefined;
   private ready = false;
   private stopConnectTimer: (() => void) | undefined;
   private isTicking = false;
   private silenceEndsMs = Infinity;
 
+  /** Throws as `openProvider`. */
   constructor(
     private readonly to: Endpoint,
     readonly address: Address,
     private readonly side: ClientSide,
     private readonly timer: DeadlineTimer,
     private readonly inFlightMax: number,
-  ) {}
+  ) {
+    this.provider = openProvider(address.provider, side.identity);
+  }
 
   /** Calls that wait for their reply. */
   get onWire(): number {
@@ -68,24 +72,9 @@ export class Outgoing implements Ticking {
   /** Settles a call with an error before its reply came. */
   cancel(call: Call, error: DaosError): void {
     if (call.settled || call.isLeaving) return;
-    const connection = call.slot >= 0 ? this.connection : undefined;
-    connection?.drop(call);
-    if (connection?.isSending && call.dataLength > 0) this.failWhenSent(call, connection, error);
+    if (call.slot >= 0 && this.connection) this.connection.cancel(call, error);
     else call.fail(error);
     this.pump();
-  }
-
-  /**
-   * The caller may write over its data once the call has failed, so what is queued of them has to be sent before: the peer
-   * would store what is there then. A peer that does not take it loses the connection.
-   */
-  private failWhenSent(call: Call, connection: ClientConnection, error: DaosError): void {
-    call.isLeaving = true;
-    const stop = this.timer.after(LEAVE_TIMEOUT_MS, () => connection.close(error));
-    connection.afterSent(() => {
-      stop();
-      call.fail(error);
-    });
   }
 
   tick(nowMs: number): boolean {
@@ -115,7 +104,7 @@ export class Outgoing implements Ticking {
   /** Fails every call with the error and closes. The next call connects again. */
   close(error: DaosError): void {
     const { connection } = this;
-    this.connecting?.destroy();
+    this.connecting?.();
     this.reset();
     connection?.close(undefined);
     for (const call of connection?.calls ?? []) call.fail(error);
@@ -159,46 +148,26 @@ export class Outgoing implements Ticking {
     }
   }
 
-  /** Connects: over the Unix socket of a peer on this host, else (also when it has none) over TCP. */
   private open(): void {
     const { host, port } = this.address;
     this.stopConnectTimer = this.timer.after(CONNECT_TIMEOUT_MS, () => {
       this.close(new DaosError('UNREACH', `no connection to ${host}:${port} within ${CONNECT_TIMEOUT_MS} ms`));
     });
-    const { identity } = this.side;
-    if (host === UNKNOWN_HOST)
-      this.await(new Socket().destroy(new Error('the rank has not joined since its system was moved')), 'connect', undefined);
-    else if (identity) this.await(identity.connect(this.address), 'secureConnect', undefined);
-    else this.dial(isLocalHost(host) ? unixName(this.address) : undefined);
+    if (host === UNKNOWN_HOST) {
+      const refusal = setImmediate(() => this.refused(new Error('the rank has not joined since its system was moved')));
+      this.connecting = () => clearImmediate(refusal);
+      return;
+    }
+    this.connecting = this.provider.connect(
+      this.address,
+      (channel) => this.connected(channel),
+      (error) => this.refused(error),
+    );
   }
 
-  private dial(path: string | undefined): void {
-    const input = new SocketReader();
-    const { onread } = input;
-    if (path === undefined) this.await(connect({ ...this.address, onread }), 'connect', input);
-    else this.await(connect({ path, onread }), 'connect', input, () => this.dial(undefined));
-  }
-
-  private await(socket: Socket, connected: string, input: SocketReader | undefined, otherwise?: () => void): void {
-    this.connecting = socket;
-    socket.unref();
-    const onError = (error: Error): void => {
-      if (this.connecting !== socket) return;
-      if (otherwise) otherwise();
-      else this.refused(error);
-    };
-    socket.once('error', onError);
-    socket.once(connected, () => {
-      socket.off('error', onError);
-      if (this.connecting === socket) this.connected(socket, input);
-      else socket.destroy();
-    });
-  }
-
-  private connected(socket: Socket, input: SocketReader | undefined): void {
+  private connected(channel: Channel): void {
     const connection: ClientConnection = new ClientConnection(
-      socket,
-      input,
+      channel,
       this.side,
       this.to,
       () => {

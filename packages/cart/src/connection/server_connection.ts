@@ -1,5 +1,3 @@
-import type { Socket } from 'node:net';
-
 import { DaosError, isDaosError, toldError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
@@ -16,14 +14,13 @@ import { BULK_PIECE_BYTES, HELLO_TIMEOUT_MS, INLINE_BYTES_MAX, SERVING_MAX } fro
 import { ReplyWriter } from '../call/reply_writer.js';
 import type { RequestMemory } from '../call/request_memory.js';
 import type { Answer, Registration, ServerSide } from '../call/server_side.js';
-import type { SocketReader } from './socket_reader.js';
+import type { Channel } from '../provider/provider.js';
 import { CallerIdentity } from './caller_identity.js';
-import { componentOf } from './tls_identity.js';
 import { RpcFeature } from '../types.js';
 
 const log = getLogger('rpc');
 
-/** A socket on which one peer sends requests. */
+/** A channel on which one peer sends requests. */
 export class ServerConnection extends Connection {
   /** Who is there, for log lines. */
   peer: string;
@@ -43,19 +40,19 @@ export class ServerConnection extends Connection {
   private readonly stopHelloTimer: () => void;
 
   constructor(
-    socket: Socket,
-    input: SocketReader | undefined,
+    channel: Channel,
     readonly side: ServerSide,
   ) {
-    super(socket, input, side);
+    super(channel, side);
     this.replies = new ReplyWriter(this.writer, side.stamper);
-    this.caller = new CallerIdentity(componentOf(socket), side);
-    this.peerKey = socket.remoteAddress ?? 'same host';
-    this.peer = socket.remoteAddress ? `${socket.remoteAddress}:${socket.remotePort}` : this.peerKey;
+    this.caller = new CallerIdentity(channel.component, side);
+    const { peer } = channel;
+    this.peerKey = peer?.host ?? 'same host';
+    this.peer = peer ? `${peer.host}:${peer.port}` : this.peerKey;
     this.stopHelloTimer = side.timer.after(HELLO_TIMEOUT_MS, () => {
       if (!this.greeted) this.onMalformed(new Error(`no handshake within ${HELLO_TIMEOUT_MS} ms`));
     });
-    this.start();
+    channel.start(this);
     this.regulate();
   }
 
@@ -75,8 +72,8 @@ export class ServerConnection extends Connection {
     const stop = waiting || this.isCongested || this.serving >= SERVING_MAX || this.memory?.isFull === true;
     if (stop === this.paused) return;
     this.paused = stop;
-    if (stop) this.socket.pause();
-    else this.socket.resume();
+    if (stop) this.channel.pause();
+    else this.channel.resume();
   }
 
   /** That of engines, when the sender of a frame is one. */
@@ -148,7 +145,7 @@ export class ServerConnection extends Connection {
     this.side.closed(this);
   }
 
-  protected onDrain(): void {
+  onDrain(): void {
     if (this.paused || this.backlog.length > 0) this.regulate();
   }
 

@@ -1,7 +1,8 @@
 import { once } from 'node:events';
 import { Socket, connect, createServer, type AddressInfo, type Server } from 'node:net';
 
-import { SocketReader, type ByteReceiver } from '../../src/connection/socket_reader.js';
+import type { ByteReceiver } from '../../src/provider/provider.js';
+import { SocketReader } from '../../src/provider/sockets/socket_reader.js';
 
 /** Keeps what came, and lets long data land. */
 class Receiver implements ByteReceiver {

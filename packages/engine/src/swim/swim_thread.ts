@@ -24,6 +24,7 @@ import { SYSTEM } from '../xstream/xstream_base.js';
 import { beatPeriodMs, XstreamWatch, type WatchEvent, type WatchSettings } from '../xstream/xstream_watch.js';
 
 export interface SwimStart {
+  readonly provider: string | undefined;
   readonly host: string;
   /** Port of tag 1. */
   readonly port: number;
@@ -96,6 +97,7 @@ async function main(): Promise<void> {
     const clock = new ThreadClock(start.clock);
     const { hlc } = clock;
     const cart = await cartListen({
+      provider: start.provider,
       host: start.host,
       port: start.port,
       tag: TAG_SWIM,

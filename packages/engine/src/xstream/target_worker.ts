@@ -29,6 +29,7 @@ export interface TargetStart {
   readonly target: number;
   readonly constants: EngineConstants;
   readonly modules: readonly ModuleSpecifier[];
+  readonly provider: string | undefined;
   readonly host: string;
   /** Port of this target's tag. */
   readonly port: number;
@@ -67,6 +68,7 @@ async function main(): Promise<void> {
     const clock = new ThreadClock(start.clock);
     const { hlc } = clock;
     const cart = await cartListen({
+      provider: start.provider,
       host: start.host,
       port: start.port,
       tag: targetTag(start.target),

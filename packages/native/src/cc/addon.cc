@@ -5,6 +5,7 @@ static Napi::Object Init(Napi::Env env, Napi::Object exports) {
   daos::InitBusyPoll(env, exports);
   daos::InitChecksum(env, exports);
   daos::InitDigest(env, exports);
+  daos::InitFabric(env, exports);
   daos::InitFdWatcher(env, exports);
   daos::InitFileAttributes(env, exports);
   daos::InitFileIo(env, exports);

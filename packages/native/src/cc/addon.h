@@ -7,6 +7,7 @@ void InitAffinity(Napi::Env env, Napi::Object exports);
 void InitBusyPoll(Napi::Env env, Napi::Object exports);
 void InitChecksum(Napi::Env env, Napi::Object exports);
 void InitDigest(Napi::Env env, Napi::Object exports);
+void InitFabric(Napi::Env env, Napi::Object exports);
 void InitFdWatcher(Napi::Env env, Napi::Object exports);
 void InitFileAttributes(Napi::Env env, Napi::Object exports);
 void InitFileIo(Napi::Env env, Napi::Object exports);

@@ -64,6 +64,16 @@ export async function filePunchHole(fd: number, offset: number, length: number):
   }
 }
 
+/** Makes whole sectors of a block device read as zeros, on a helper thread. The kernel writes them if the device has no command for it. */
+export async function fileZeroRange(fd: number, offset: number, length: number): Promise<void> {
+  await addon().zeroRange(fd, offset, length);
+}
+
+/** Locks a file or directory against all other opens of it, also in this process, until `fd` is closed. False while it is locked. */
+export function fileTryLock(fd: number): boolean {
+  return addon().tryLock(fd);
+}
+
 /** Starts to write a file's dirty pages to its device, on a helper thread. It does not wait for them, and makes nothing durable. */
 export async function fileStartWriteback(fd: number): Promise<void> {
   await addon().startWriteback(fd);

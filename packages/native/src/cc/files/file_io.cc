@@ -1,6 +1,7 @@
 // Reads and writes of data files. Asynchronous calls run on libuv's pool, one job per call however many system calls
 // it makes: a hop between threads costs more than a small write.
 #include <fcntl.h>
+#include <sys/file.h>
 #include <limits.h>
 #include <sys/file.h>
 #include <sys/stat.h>
@@ -137,15 +138,18 @@ class WriteJob : public FileJob {
   Napi::ObjectReference keep_;
 };
 
+enum class Blocks { kAllocate, kPunch, kZero };
+
 class AllocateJob : public FileJob {
  public:
-  AllocateJob(Napi::Env env, int fd, off_t offset, off_t length, bool punch)
-      : FileJob(env), fd_(fd), offset_(offset), length_(length), punch_(punch) {}
+  AllocateJob(Napi::Env env, int fd, off_t offset, off_t length, Blocks action)
+      : FileJob(env), fd_(fd), offset_(offset), length_(length), action_(action) {}
 
  private:
   void Run() override {
 #ifdef FALLOC_FL_KEEP_SIZE
-    const int mode = FALLOC_FL_KEEP_SIZE | (punch_ ? FALLOC_FL_PUNCH_HOLE : 0);
+    const int mode = FALLOC_FL_KEEP_SIZE | (action_ == Blocks::kPunch ? FALLOC_FL_PUNCH_HOLE : 0) |
+                     (action_ == Blocks::kZero ? FALLOC_FL_ZERO_RANGE : 0);
     while (fallocate(fd_, mode, offset_, length_) != 0) {
       if (errno != EINTR) return Fail(errno, "fallocate");
     }
@@ -157,7 +161,7 @@ class AllocateJob : public FileJob {
   int fd_;
   off_t offset_;
   off_t length_;
-  bool punch_;
+  Blocks action_;
 };
 
 class WritebackJob : public FileJob {
@@ -227,15 +231,29 @@ Napi::Value Write(const Napi::CallbackInfo& info) {
 // allocate(fd, offset, length): Promise<number>; 0 when the range has blocks
 Napi::Value Allocate(const Napi::CallbackInfo& info) {
   const int fd = info[0].As<Napi::Number>().Int32Value();
-  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]), false);
+  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]), Blocks::kAllocate);
   return job->Start();
 }
 
 // punchHole(fd, offset, length): Promise<number>; 0 when the range has no blocks
 Napi::Value PunchHole(const Napi::CallbackInfo& info) {
   const int fd = info[0].As<Napi::Number>().Int32Value();
-  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]), true);
+  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]), Blocks::kPunch);
   return job->Start();
+}
+
+// zeroRange(fd, offset, length): Promise<number>; 0 when the range reads as zeros
+Napi::Value ZeroRange(const Napi::CallbackInfo& info) {
+  const int fd = info[0].As<Napi::Number>().Int32Value();
+  auto* job = new AllocateJob(info.Env(), fd, FileOffset(info[1]), FileOffset(info[2]), Blocks::kZero);
+  return job->Start();
+}
+
+// tryLock(fd): false while another open of the file has the lock
+Napi::Value TryLock(const Napi::CallbackInfo& info) {
+  const bool is_locked = flock(info[0].As<Napi::Number>().Int32Value(), LOCK_EX | LOCK_NB) == 0;
+  if (!is_locked && errno != EWOULDBLOCK) throw ErrnoError(info.Env(), errno, "flock");
+  return Napi::Boolean::New(info.Env(), is_locked);
 }
 
 // startWriteback(fd): Promise<number>; 0 when the dirty pages are submitted
@@ -290,6 +308,8 @@ void InitFileIo(Napi::Env env, Napi::Object exports) {
   exports.Set("write", Napi::Function::New(env, Write));
   exports.Set("allocate", Napi::Function::New(env, Allocate));
   exports.Set("punchHole", Napi::Function::New(env, PunchHole));
+  exports.Set("zeroRange", Napi::Function::New(env, ZeroRange));
+  exports.Set("tryLock", Napi::Function::New(env, TryLock));
   exports.Set("startWriteback", Napi::Function::New(env, StartWriteback));
   exports.Set("dropCache", Napi::Function::New(env, DropCache));
   exports.Set("remainder", Napi::Function::New(env, Remainder));

@@ -1,5 +1,7 @@
 import { Socket, type OnReadOpts } from 'node:net';
 
+import type { ByteReceiver } from '../provider.js';
+
 /**
  * Where the bytes of all sockets of a thread arrive, in turn: what arrives is taken out at once. A buffer of its own for
  * each read would be so much garbage that every few dozen MiB cost a collection of the whole heap. Short frames are looked at
@@ -11,16 +13,6 @@ const SHARED = Buffer.allocUnsafeSlow(256 * 1024);
  * where it belongs.
  */
 const HEADER_READ = SHARED.subarray(0, 4 * 1024);
-
-/** Who takes what a socket receives. */
-export interface ByteReceiver {
-  /** `length` bytes came to the start of `buffer`, always the same object. They are overwritten when this returns. */
-  receiveShared(buffer: Buffer, length: number): void;
-  /** Where the next bytes belong when that is known already: they are read to there, and no byte is copied. */
-  landingPlace(): Uint8Array | undefined;
-  /** So many bytes came to the landing place. */
-  receiveLanded(length: number): void;
-}
 
 /** The socket's handle below `net`, which has no public name. */
 interface Handle {

@@ -3,6 +3,8 @@ import type { Socket } from 'node:net';
 import { setSendBuffer, setUserTimeout } from '@daos/native';
 import { getLogger } from '@daos/gurt';
 
+import { UNACKNOWLEDGED_MS_MAX } from '../../limits.js';
+
 const log = getLogger('crt');
 
 /**
@@ -10,9 +12,6 @@ const log = getLogger('crt');
  * turns of five, and each turn costs more than copying what it brings.
  */
 const SEND_BUFFER_BYTES = 1024 * 1024;
-
-/** TCP doubles the pause between retransmissions up to two minutes, for which a connection would stay silent after its link is back. */
-const UNACKNOWLEDGED_MS_MAX = 15_000;
 
 /** The socket's handle below `net`, which has no public name. */
 type WithHandle = Socket & { readonly _handle?: { readonly fd?: number } | null };

@@ -1,11 +1,12 @@
 import { createServer, type Server, type Socket } from 'node:net';
 
-import { DaosError } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
 
-import { unixName, type Address } from './address.js';
-import { CONNECTIONS_MAX } from '../limits.js';
-import type { TlsIdentity } from './tls_identity.js';
+import { unixName, type Address } from '../../connection/address.js';
+import { CONNECTIONS_MAX } from '../../limits.js';
+import type { TlsIdentity } from '../../connection/tls_identity.js';
+import { listenError } from '../listen_error.js';
+import type { ChannelListener } from '../provider.js';
 
 const log = getLogger('crt');
 
@@ -13,7 +14,7 @@ const log = getLogger('crt');
  * The sockets on which a context waits for connections: TCP, and a Unix socket for peers of the same host. With
  * certificates, TCP alone, for whoever runs on the host could use the other.
  */
-export class Listener {
+export class Listener implements ChannelListener {
   private servers: Server[] = [];
   private bound: Address | undefined;
   /** Connections under certificates, from their first byte on: those that have not shown any are nobody else's to close. */
@@ -27,7 +28,8 @@ export class Listener {
   ) {}
 
   /** Where peers connect to, once `listen` is through. */
-  get address(): Address | undefined {
+  get address(): Address {
+    assert(this.bound, 'it listens');
     return this.bound;
   }
 
@@ -48,7 +50,7 @@ export class Listener {
   }
 
   /** Ends all connections that certificates protect. */
-  destroySecured(): void {
+  abortHandshakes(): void {
     for (const socket of this.secured) socket.destroy();
   }
 
@@ -65,16 +67,7 @@ export class Listener {
     const server = this.createServer();
     server.maxConnections = CONNECTIONS_MAX;
     return new Promise((resolve, reject) => {
-      server.once('error', (error: NodeJS.ErrnoException) => {
-        const der = error.code === 'EADDRINUSE' ? 'BUSY' : 'INVAL';
-        reject(
-          new DaosError(
-            der,
-            error.code === 'EADDRINUSE' ? `${text} is in use by another process` : `cannot listen on ${text}: ${error.message}`,
-            { cause: error },
-          ),
-        );
-      });
+      server.once('error', (error: NodeJS.ErrnoException) => reject(listenError(text, error.code === 'EADDRINUSE', error)));
       server.listen(where, () => {
         server.removeAllListeners('error');
         server.on('error', (error) => log.error(`accepting on ${text}: ${error.message}`));

@@ -1,0 +1,114 @@
+import { DaosError } from '@daos/common';
+import { SOCKET_PROVIDER } from '@daos/common/internal';
+import { RateLimit, errorMessage, getLogger } from '@daos/gurt';
+import { libfabric, watchReadable, type FabricListener, type Libfabric } from '@daos/native/internal';
+
+import type { Address } from '../../connection/address.js';
+import { listenError } from '../listen_error.js';
+import type { Acceptor, Channel, ChannelListener, Provider } from '../provider.js';
+import { FabricChannel } from './fabric_channel.js';
+
+const log = getLogger('crt');
+const COMPLAINT_INTERVAL_MS = 60_000;
+
+/** One of libfabric's providers. */
+export class FabricProvider implements Provider {
+  private readonly library: Libfabric;
+
+  /** DER_NOTSUPPORTED without the library. */
+  constructor(
+    private readonly name: string,
+    private readonly nativeName: string,
+  ) {
+    try {
+      this.library = libfabric();
+    } catch (cause) {
+      throw new DaosError('NOTSUPPORTED', `provider ${name} is unavailable: ${errorMessage(cause)}`, { cause });
+    }
+  }
+
+  /** DER_NOTSUPPORTED unless a device of this provider has the local address. */
+  checkDevice(host: string): void {
+    try {
+      this.library.probe({ provider: this.nativeName, host, port: 0 });
+    } catch (cause) {
+      const remedy = `check fabric_iface against "fi_info -p ${this.nativeName}", or use ${SOCKET_PROVIDER}`;
+      throw new DaosError('NOTSUPPORTED', `provider ${this.name} has no device with address ${host}: ${remedy}`, { cause });
+    }
+  }
+
+  async listen({ host, port }: Address, acceptor: Acceptor): Promise<ChannelListener> {
+    this.checkDevice(host);
+    try {
+      const passive = new this.library.Listener({ provider: this.nativeName, host, port });
+      return new Listener({ provider: this.name, host, port: passive.address.port }, passive, acceptor);
+    } catch (error) {
+      const { code } = error as NodeJS.ErrnoException;
+      // verbs reports a port in use as a lack of devices
+      throw listenError(`${host}:${port}`, code === 'EADDRINUSE' || code === 'ENODATA', error as Error);
+    }
+  }
+
+  connect(address: Address, connected: (channel: Channel) => void, failed: (error: Error) => void): () => void {
+    let channel: Channel | undefined;
+    let isWanted = true;
+    const refused = (error: NodeJS.ErrnoException): void => {
+      if (isWanted) failed(error.code === 'ENODATA' ? new Error(`no device of provider ${this.name} reaches it`) : error);
+    };
+    try {
+      const endpoint = new this.library.Endpoint({ ...address, provider: this.nativeName });
+      channel = new FabricChannel(endpoint, address, { keepsAlive: false, connected, failed: refused });
+    } catch (error) {
+      setImmediate(refused, error as Error);
+    }
+    return () => {
+      isWanted = false;
+      channel?.close();
+    };
+  }
+}
+
+class Listener implements ChannelListener {
+  private readonly handshakes = new Set<Channel>();
+  private readonly complaints = new RateLimit(COMPLAINT_INTERVAL_MS);
+  private readonly unwatch: () => void;
+
+  constructor(
+    readonly address: Address,
+    private readonly passive: FabricListener,
+    private readonly acceptor: Acceptor,
+  ) {
+    this.unwatch = watchReadable(passive.eventFd, true, () => this.takeRequests());
+  }
+
+  async close(): Promise<void> {
+    this.unwatch();
+    this.passive.close();
+  }
+
+  abortHandshakes(): void {
+    for (const channel of this.handshakes) channel.close();
+  }
+
+  private takeRequests(): void {
+    try {
+      for (let peer; (peer = this.passive.nextRequest());) this.accept(peer);
+    } catch (error) {
+      this.complaints.run('accept', () => log.error(`accepting on ${this.address.host}:${this.address.port}: ${errorMessage(error)}`));
+      setImmediate(() => this.takeRequests());
+    }
+  }
+
+  private accept(peer: Address): void {
+    const { Endpoint } = libfabric();
+    const channel: Channel = new FabricChannel(new Endpoint(this.passive), peer, {
+      keepsAlive: true,
+      connected: () => {
+        this.handshakes.delete(channel);
+        this.acceptor.accept(channel);
+      },
+      failed: () => this.handshakes.delete(channel),
+    });
+    this.handshakes.add(channel);
+  }
+}
