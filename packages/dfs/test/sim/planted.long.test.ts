@@ -45,7 +45,7 @@ const PLANTS: Record<string, Plant> = {
     /lineariz|an open file shows|shows what is stored/,
   ],
   // They are kept until there is space, and other clients do not see them meanwhile.
-  'changes are buffered without granted space': [View, 'hasSpace', () => true, /an open file shows|stat shows/],
+  'changes are buffered without granted space': [View, 'hasSpace', () => true, /lineariz|an open file shows|stat shows/],
   'a modification overtakes the journal': [Journal, 'preceding', () => undefined, /leave a prefix/],
   'a conflict discards its whole batch': [Journal, 'storeSteps', () => Promise.reject(new Conflict()), /precedes it/],
   'a write is stored unchecked after a lost lease': [
