@@ -35,6 +35,11 @@ export PATH=$tools/go/bin:$PATH GOTOOLCHAIN=local GOPROXY=off
 # Compiling takes most of the time of Go's linter and tests, so nothing is optimized.
 export GOFLAGS="'-gcflags=all=-N -l -dwarf=false' -ldflags=-w"
 
+# The addon supports libfabric only if its headers are there when it is compiled.
+install_for_build() {
+  install_debian libfabric-dev
+}
+
 install_for_gate() {
   install_debian fuse3 pkg-config cppcheck
   install_go
@@ -42,6 +47,7 @@ install_for_gate() {
 }
 
 install_for_release() {
+  install_for_build
   install_debian fuse3 pkg-config sqlite3 rsync fio hdf5-tools libmpich-dev mpich iproute2 acl attr e2fsprogs xfsprogs btrfs-progs \
     protobuf-compiler protoc-gen-go protoc-gen-go-grpc golang-github-golang-protobuf-1-5-dev golang-google-grpc-dev \
     curl runc nftables chromium prometheus

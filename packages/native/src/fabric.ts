@@ -58,6 +58,8 @@ export interface Libfabric {
   readonly Endpoint: new (origin: FabricAddress | FabricListener) => FabricEndpoint;
   /** Throws unless the provider has a device with this local address. */
   probe(address: FabricAddress): void;
+  /** Whether a device reaches a remote address. It waits for ARP on a helper thread; the constructor of an endpoint would block for that. */
+  resolve(address: FabricAddress): Promise<boolean>;
 }
 
 let loaded: Libfabric | undefined;

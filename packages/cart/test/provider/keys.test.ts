@@ -1,5 +1,6 @@
 import { readdirSync } from 'node:fs';
 
+import { isConnectionRefused } from '@daos/common';
 import { LIBFABRIC_PROVIDERS } from '@daos/common/internal';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf, until } from '@daos/gurt/testing';
@@ -104,6 +105,13 @@ describeFabric('the key of a request', () => {
     return { end, outcome, pull, refuse };
   }
 
+  it('is not made for a listener that rejects the connection, which is not taken for an engine that has ended', async () => {
+    const failure = client.call({ rank: 0, tag: 0 }, SUM, {}).catch((error: unknown) => error);
+    await until(() => listener.nextRequest() !== undefined, 1);
+    listener.nextRequest();
+    expect([await failure, isConnectionRefused(await failure)]).toMatchObject([{ der: 'UNREACH' }, false]);
+  });
+
   it.each([1, -1])('reaches its data, but not a byte beside it (%d)', async (offset) => {
     const { end, pull } = await request();
     const key = await pull();
@@ -151,7 +159,7 @@ describeFabric('the key of a request', () => {
 describeFabric('a provider of libfabric', () => {
   it('names what keeps it from starting', () => {
     expect(() => checkProvider('ofi+verbs;ofi_rxm', { isSecure: true })).toThrow(/ofi\+verbs cannot encrypt.*secure_fabric/);
-    expect(() => checkProvider('ofi+verbs', { host: '127.0.0.1' })).toThrow(/ofi\+verbs has no device with address 127.0.0.1/);
+    expect(() => checkProvider('ofi+verbs', { host: '0.0.0.1' })).toThrow(/ofi\+verbs has no device with address 0.0.0.1/);
     expect(() => checkProvider('ucx+dc_x', {})).toThrow(/use one of ofi\+tcp, ofi\+verbs, libfabric\+tcp/);
   });
 

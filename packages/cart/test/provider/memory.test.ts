@@ -59,7 +59,7 @@ describeProviders('memory of a transfer', (where) => {
     const stop = new AbortController();
     const { error, memory } = await interruptedFetch(() => {
       peer.kill('SIGSTOP');
-      void setTimeout(1).then(() => stop.abort());
+      queueMicrotask(() => stop.abort());
     }, stop.signal);
     peer.kill('SIGCONT');
     await client.call(TO, ECHO, SMALL_CALL);

@@ -10,6 +10,8 @@ import { FabricChannel } from './fabric_channel.js';
 
 const log = getLogger('crt');
 const COMPLAINT_INTERVAL_MS = 60_000;
+/** By provider and host: the connections to a host that is down share one helper thread. */
+const resolving = new Map<string, Promise<boolean>>();
 
 /** One of libfabric's providers. */
 export class FabricProvider implements Provider {
@@ -52,15 +54,19 @@ export class FabricProvider implements Provider {
   connect(address: Address, connected: (channel: Channel) => void, failed: (error: Error) => void): () => void {
     let channel: Channel | undefined;
     let isWanted = true;
-    const refused = (error: NodeJS.ErrnoException): void => {
-      if (isWanted) failed(error.code === 'ENODATA' ? new Error(`no device of provider ${this.name} reaches it`) : error);
+    const remote = { ...address, provider: this.nativeName };
+    const refused = (error: unknown): void => {
+      if (isWanted) failed(error as Error);
     };
-    try {
-      const endpoint = new this.library.Endpoint({ ...address, provider: this.nativeName });
-      channel = new FabricChannel(endpoint, address, { keepsAlive: false, connected, failed: refused });
-    } catch (error) {
-      setImmediate(refused, error as Error);
-    }
+    const open = (isReachable: boolean): void => {
+      if (!isReachable) throw new Error(`no device of provider ${this.name} reaches it`);
+      if (isWanted)
+        channel = new FabricChannel(new this.library.Endpoint(remote), address, { keepsAlive: false, connected, failed: refused });
+    };
+    const key = `${this.name} ${address.host}`;
+    const resolved = resolving.get(key) ?? this.library.resolve(remote).finally(() => resolving.delete(key));
+    resolving.set(key, resolved);
+    resolved.then(open).catch(refused);
     return () => {
       isWanted = false;
       channel?.close();

@@ -71,11 +71,17 @@ Owned<T> Open(Napi::Env env, const char* call, Create create) {
   return Owned<T>(object);
 }
 
-// Connected endpoints with ordered messages and RMA reads, for {provider, host, port}. `flags`: FI_SOURCE for a local address.
-inline Owned<fi_info> FindInfo(Napi::Object address, uint64_t flags) {
-  const std::string provider = address.Get("provider").ToString();
-  const std::string host = address.Get("host").ToString();
-  const std::string port = address.Get("port").ToString();
+struct Address {
+  explicit Address(Napi::Object from)
+      : provider(from.Get("provider").ToString()), host(from.Get("host").ToString()), port(from.Get("port").ToString()) {}
+
+  std::string provider;
+  std::string host;
+  std::string port;
+};
+
+// Connected endpoints with ordered messages and RMA reads. `flags`: FI_SOURCE for a local address. For any thread.
+inline int GetInfo(const Address& address, uint64_t flags, fi_info** out) {
   const Owned<fi_info> hints(Lib().dupinfo(nullptr));
   hints->caps = FI_MSG | FI_RMA | FI_SEND | FI_RECV | FI_READ | FI_REMOTE_READ;
   hints->mode = FI_RX_CQ_DATA;
@@ -85,9 +91,12 @@ inline Owned<fi_info> FindInfo(Napi::Object address, uint64_t flags) {
   hints->domain_attr->threading = FI_THREAD_DOMAIN;
   hints->domain_attr->data_progress = FI_PROGRESS_MANUAL;
   hints->domain_attr->mr_mode = FI_MR_LOCAL | FI_MR_VIRT_ADDR | FI_MR_ALLOCATED | FI_MR_PROV_KEY;
-  hints->fabric_attr->prov_name = strdup(provider.c_str());
-  return Open<fi_info>(address.Env(), "fi_getinfo",
-                       [&](auto out) { return Lib().getinfo(FI_VERSION(1, 11), host.c_str(), port.c_str(), flags, hints.get(), out); });
+  hints->fabric_attr->prov_name = strdup(address.provider.c_str());
+  return Lib().getinfo(FI_VERSION(1, 11), address.host.c_str(), address.port.c_str(), flags, hints.get(), out);
+}
+
+inline Owned<fi_info> FindInfo(Napi::Object address, uint64_t flags) {
+  return Open<fi_info>(address.Env(), "fi_getinfo", [&](auto out) { return GetInfo(Address(address), flags, out); });
 }
 
 inline std::shared_ptr<fid_fabric> OpenFabric(Napi::Env env, const fi_info& info) {
@@ -98,6 +107,15 @@ inline Owned<fid_eq> OpenEvents(Napi::Env env, fid_fabric* fabric) {
   fi_eq_attr attributes{};
   attributes.wait_obj = FI_WAIT_FD;
   return Open<fid_eq>(env, "fi_eq_open", [&](auto out) { return fi_eq_open(fabric, &attributes, out, nullptr); });
+}
+
+// Callers conclude from ECONNREFUSED that no engine runs at an address, so a listener's own rejection has to differ from that.
+constexpr char kRejection[] = "DAOS";
+
+inline bool IsRejection(const fi_eq_err_entry& error) {
+  constexpr int kIbConsumerReject = 28;
+  const bool is_marked = error.err_data_size >= sizeof kRejection && std::memcmp(error.err_data, kRejection, sizeof kRejection) == 0;
+  return error.err == FI_ECONNREFUSED && (is_marked || std::abs(error.prov_errno) == kIbConsumerReject);
 }
 
 struct Event {
@@ -119,6 +137,7 @@ inline Event NextEvent(fid_fabric* fabric, fid_eq* queue) {
     fi_eq_err_entry error{};
     fi_eq_readerr(queue, &error, 0);
     result = error.err == 0 || error.err == FI_EAGAIN ? -FI_EIO : -std::abs(error.err);
+    if (IsRejection(error)) result = -FI_EBUSY;
   }
   if (result < 0) return {static_cast<int>(result), nullptr};
   fi_info* request = nullptr;

@@ -54,7 +54,7 @@ class Listener : public Napi::ObjectWrap<Listener> {
   }
 
   void Reject() {
-    if (request_) fi_reject(endpoint_.get(), request_->handle, nullptr, 0);
+    if (request_) fi_reject(endpoint_.get(), request_->handle, kRejection, sizeof kRejection);
     request_.reset();
   }
 
