@@ -8,7 +8,9 @@ import type { ByteRange } from './byte_ranges.js';
 import type { BioDevice } from './device/device.js';
 import { counted, orStopped, refuseFor } from './device/guards.js';
 import { ioError } from './io_error.js';
-import { isBlockDevice, openIo, type Access } from './open_io.js';
+import { BlobIo } from './kdev/blob_io.js';
+import { BlobStore } from './kdev/blob_store.js';
+import { isBlockDevice, openIo, type Access, type OpenIoOptions } from './open_io.js';
 import { BLOCK_BYTES, SUPERBLOCK_BYTES, superblockDecode, superblockEncode } from './superblock.js';
 import { WriteQueue } from './write_queue.js';
 
@@ -73,7 +75,7 @@ export class BioFile {
    * than a block, DER_NOSPACE for more than a device has.
    */
   static async create(path: string, bytes: number, options: BioFileOpenOptions = {}): Promise<BioFile> {
-    const io = await openIo(path, { create: true, access: options.access, direct: options.direct }).catch((error: unknown) => {
+    const io = await openData(path, { create: true, access: options.access, direct: options.direct }).catch((error: unknown) => {
       throw ioError(error, `create ${path}`);
     });
     try {
@@ -88,7 +90,7 @@ export class BioFile {
 
   /** Opens a data file. DER_NONEXIST, DER_DF_INCOMPT (unknown format), DER_DF_INVAL (damaged or cut short). */
   static async open(path: string, options: BioFileOpenOptions = {}): Promise<BioFile> {
-    const io = await openIo(path, { create: false, access: options.access, direct: options.direct }).catch((error: unknown) => {
+    const io = await openData(path, { create: false, access: options.access, direct: options.direct }).catch((error: unknown) => {
       throw ioError(error, `open ${path}`);
     });
     try {
@@ -433,6 +435,12 @@ export class BioFile {
   private invalid(what: string, offset: number, length: number, why: string): DaosError {
     return new DaosError(this.closed ? 'NO_HDL' : 'INVAL', `${what} of ${length} bytes at ${offset} of ${this.io.path}: ${why}`);
   }
+}
+
+/** A path in the directory of a blob store names a blob. */
+function openData(path: string, options: OpenIoOptions): Promise<BlockIo> {
+  const store = BlobStore.around(path);
+  return store ? BlobIo.open(store, path, options) : openIo(path, options);
 }
 
 /** DER_NOSPACE when the device is too small. */

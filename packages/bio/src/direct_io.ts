@@ -5,6 +5,7 @@ import { assert, memoryBudget } from '@daos/gurt';
 import type { BlockIo, WriteRun } from './block_io.js';
 import { BUFFER_ALIGNMENT_BYTES, BufferPool, POOLED_BYTES_MAX } from './buffer_pool.js';
 import type { ByteRange } from './byte_ranges.js';
+import { splitRun } from './write_run.js';
 
 const BLOCK_BYTES = BUFFER_ALIGNMENT_BYTES;
 /** Bytes of a batch that are copied and at the device at once. */
@@ -148,23 +149,8 @@ function gather(buffers: readonly Uint8Array[], into: Uint8Array): Uint8Array {
 function cutRun(run: WriteRun): WriteRun[] {
   assert(run.offset % BLOCK_BYTES === 0 && run.length % BLOCK_BYTES === 0, 'direct writes are whole blocks');
   if (run.length <= WINDOW_BYTES) return [run];
-  const parts: WriteRun[] = [];
-  let buffers: Uint8Array[] = [];
-  let offset = run.offset;
-  let length = 0;
-  for (let buffer of run.buffers) {
-    while (buffer.length > 0) {
-      const piece = buffer.subarray(0, WINDOW_BYTES - length);
-      buffers.push(piece);
-      length += piece.length;
-      buffer = buffer.subarray(piece.length);
-      if (length < WINDOW_BYTES) continue;
-      parts.push({ offset, buffers, length });
-      offset += length;
-      buffers = [];
-      length = 0;
-    }
-  }
-  if (length > 0) parts.push({ offset, buffers, length });
-  return parts;
+  const end = run.offset + run.length;
+  const windows: ByteRange[] = [];
+  for (let start = run.offset; start < end; start += WINDOW_BYTES) windows.push({ start, end: Math.min(start + WINDOW_BYTES, end) });
+  return splitRun(run, windows);
 }

@@ -1,0 +1,37 @@
+import { DaosError } from '@daos/common';
+
+import type { ByteRange } from '../byte_ranges.js';
+import { extentBytes } from './extents.js';
+import { recordDecode, recordEncode } from './record.js';
+
+/** A blob is zeroed in units of this size, each before its first write. */
+export const UNIT_BYTES = 32 * 1024 * 1024;
+/** The two differ in every bit: damage must not make a unit that holds data look unused. */
+export const UnitState = { UNUSED: 0x55, ZEROED: 0xaa } as const;
+const MAGIC = 'DAOSBLOB';
+
+/** Where a blob is on its device. Its file holds a record, and then `units`, which are updated in place. */
+export interface BlobMap {
+  /** Of the device, at the blob's last allocation. */
+  readonly generation: number;
+  readonly extents: readonly ByteRange[];
+  /** One `UnitState` each. */
+  readonly units: Uint8Array;
+}
+
+export function unitCount(extents: readonly ByteRange[]): number {
+  return Math.ceil(extentBytes(extents) / UNIT_BYTES);
+}
+
+export function blobMapEncode({ generation, extents, units }: BlobMap): Buffer {
+  return Buffer.concat([recordEncode(MAGIC, { generation, extents }), units]);
+}
+
+/** DER_DF_INVAL, DER_DF_INCOMPT. */
+export function blobMapDecode(bytes: Buffer, path: string): BlobMap {
+  const { fields, end } = recordDecode(MAGIC, bytes, `the blob map ${path}`);
+  const map = { ...(fields as Omit<BlobMap, 'units'>), units: bytes.subarray(end) };
+  if (map.units.length === unitCount(map.extents) && map.units.every((state) => state === UnitState.UNUSED || state === UnitState.ZEROED))
+    return map;
+  throw new DaosError('DF_INVAL', `the blob map ${path} is damaged`);
+}
