@@ -1,7 +1,7 @@
 import { readFileSync } from 'node:fs';
 
 import { DaosError } from '@daos/common';
-import type { AutoFaulty, EngineOptions } from '@daos/engine';
+import type { AutoFaulty, DataTier, EngineOptions } from '@daos/engine';
 
 interface Call {
   readonly method?: string;
@@ -20,11 +20,11 @@ interface BdevFile {
 const CHECKSUM_ERRORS_MAX = 2 ** 32 - 1;
 const IO_ERRORS_MAX_DEFAULT = 10;
 
-/** What the block-device configuration says: the folder of the data tier, and when its device is faulty. DER_INVAL. */
-export function bdevConfig(path: string): Pick<EngineOptions, 'dataDir' | 'autoFaulty'> {
+/** What the block-device configuration says: the devices of the data tier, and when one is faulty. DER_INVAL. */
+export function bdevConfig(path: string): Pick<EngineOptions, 'dataTier' | 'autoFaulty'> {
   const file = read(path);
   const autoFaulty = autoFaultyOf(file, path);
-  return { dataDir: dataFolder(file, path), ...(autoFaulty && { autoFaulty }) };
+  return { dataTier: dataTier(file, path), ...(autoFaulty && { autoFaulty }) };
 }
 
 function read(path: string): BdevFile | null {
@@ -35,15 +35,20 @@ function read(path: string): BdevFile | null {
   }
 }
 
-/** The first file or folder that is named. */
-function dataFolder(file: BdevFile | null, path: string): string {
+function dataTier(file: BdevFile | null, path: string): DataTier {
   const sections = Array.isArray(file?.subsystems) ? file.subsystems : [];
-  const device = sections.flatMap(callsOf).find(({ method }) => method === 'bdev_aio_create');
-  const folder = device?.params?.['filename'];
-  if (typeof folder !== 'string') {
+  const devices = sections.flatMap(callsOf).filter(({ method }) => method === 'bdev_aio_create');
+  const paths = devices.map(({ params }) => params?.['filename']);
+  if (paths.length === 0 || !paths.every((name) => typeof name === 'string')) {
     throw new DaosError('INVAL', `block-device configuration ${path} specifies no file or directory (bdev_aio_create)`);
   }
-  return folder;
+  const {
+    class: storageClass,
+    direct_io: isDirect,
+    other_devices: others,
+  } = callsOf(file?.daos_data).find(({ method }) => method === 'data_tier')?.params ?? {};
+  const otherPaths = Array.isArray(others) ? others.map(String) : [];
+  return { storageClass: storageClass === 'kdev' ? 'kdev' : 'file', paths, otherPaths, isDirect: isDirect === true };
 }
 
 function autoFaultyOf(file: BdevFile | null, path: string): AutoFaulty | undefined {

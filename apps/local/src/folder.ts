@@ -65,7 +65,7 @@ export class SystemFolder {
 
   constructor(
     dir: string,
-    private readonly options: Pick<FolderOptions, 'certificates' | 'secure' | 'listen' | 'growsWithDisk'> = {},
+    private readonly options: Pick<FolderOptions, 'certificates' | 'secure' | 'listen' | 'growsWithDisk' | 'provider' | 'dataTier'> = {},
   ) {
     this.dir = resolve(dir);
     this.network = options.listen === undefined ? LOOPBACK : findNetwork(options.listen);

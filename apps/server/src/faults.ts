@@ -263,5 +263,5 @@ export const faultNoHardware = (storageClass: string) =>
     domain: 'storage',
     code: 100,
     description: `storage class "${storageClass}" requires hardware or privileges that this server does not support`,
-    resolution: 'use class "file" for both tiers (and "ram" for tier 0 when running as root)',
+    resolution: 'use class "file" for both tiers (or "kdev" for tier 1, and "ram" for tier 0 when running as root)',
   });

@@ -1,7 +1,7 @@
 import { NO_RANK } from '@daos/cart';
 import { DaosError } from '@daos/common';
 
-import type { AutoFaulty, EngineInfo } from './types.js';
+import type { AutoFaulty, DataTier, EngineInfo } from './types.js';
 
 /** What does not change while an engine runs. Passes between threads. */
 export interface EngineConstants {
@@ -10,6 +10,7 @@ export interface EngineConstants {
   readonly helperCount: number;
   readonly storageDir: string;
   readonly dataDir: string | undefined;
+  readonly dataTier?: DataTier | undefined;
   readonly socketDir: string;
   readonly instanceIndex: number;
   readonly autoFaulty: AutoFaulty | undefined;
@@ -22,6 +23,7 @@ export class EngineFacts implements EngineInfo {
   readonly helperCount: number;
   readonly storageDir: string;
   readonly dataDir: string | undefined;
+  readonly dataTier?: DataTier | undefined;
   readonly socketDir: string;
   readonly instanceIndex: number;
   readonly autoFaulty: AutoFaulty | undefined;
@@ -32,7 +34,9 @@ export class EngineFacts implements EngineInfo {
     this.targetCount = constants.targetCount;
     this.helperCount = constants.helperCount;
     this.storageDir = constants.storageDir;
-    this.dataDir = constants.dataDir;
+    const { dataDir, dataTier } = constants;
+    this.dataDir = dataTier?.storageClass === 'file' && dataTier.paths.length === 1 ? dataTier.paths[0] : dataDir;
+    this.dataTier = dataTier;
     this.socketDir = constants.socketDir;
     this.instanceIndex = constants.instanceIndex;
     this.autoFaulty = constants.autoFaulty;

@@ -29,6 +29,7 @@ export { DEAD_RANKS } from './swim/swim_events.js';
 export { tlsKey, TlsTag } from './xstream/tls_key.js';
 export type {
   AutoFaulty,
+  DataTier,
   DrpcMethodHandler,
   EngineInfo,
   EngineModule,

@@ -148,6 +148,7 @@ class EngineRun implements RunningEngine {
       helperCount: helperCountOf(options.helperCount ?? 0, options.targetCount),
       storageDir: options.storageDir,
       dataDir: options.dataDir,
+      dataTier: options.dataTier,
       socketDir: options.socketDir,
       instanceIndex: options.instanceIndex ?? 0,
       autoFaulty: options.autoFaulty,

@@ -57,6 +57,17 @@ export interface AutoFaulty {
   readonly checksumErrorsMax: number;
 }
 
+/** The devices of an engine's data tier. */
+export interface DataTier {
+  /** Directories, or block devices. */
+  readonly storageClass: 'file' | 'kdev';
+  readonly paths: readonly string[];
+  /** The block devices of the host's other engines. After a reboot, one of them may be this engine's. */
+  readonly otherPaths?: readonly string[];
+  /** Files bypass the page cache, as block devices always do. */
+  readonly isDirect?: boolean;
+}
+
 /** Facts about the engine, the same in every xstream. */
 export interface EngineInfo {
   readonly systemName: string;
@@ -67,8 +78,9 @@ export interface EngineInfo {
   readonly helperCount: number;
   /** Folder of the SCM tier: one sub-folder per pool. */
   readonly storageDir: string;
-  /** Folder or device of the data (NVMe) tier per target; undefined when everything lives in `storageDir`. */
+  /** The directory of the data (NVMe) tier, if that is all of it. Without it and `dataTier`, everything lives in `storageDir`. */
   readonly dataDir: string | undefined;
+  readonly dataTier?: DataTier | undefined;
   /** Folder of Unix sockets shared with daos_server. */
   readonly socketDir: string;
   readonly instanceIndex: number;
@@ -222,7 +234,9 @@ export interface EngineOptions {
   readonly host?: string;
   readonly port?: number;
   readonly storageDir: string;
+  /** Short for a `dataTier` of one directory. */
   readonly dataDir?: string;
+  readonly dataTier?: DataTier;
   readonly socketDir: string;
   readonly instanceIndex?: number;
   readonly autoFaulty?: AutoFaulty;

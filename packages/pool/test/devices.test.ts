@@ -9,7 +9,7 @@ import { until } from '@daos/gurt/testing';
 import { dsDeviceList, dsDeviceReplace, dsDeviceSetFaulty, dsPoolTgtCreate } from '@daos/pool/ds';
 import { ClusterEventReq } from '@daos/proto/shared/event';
 
-import { deviceFolders } from '../src/ds/devices/engine_devices.js';
+import { deviceFolders } from '../src/ds/devices/data_devices.js';
 
 const MIB = 1024 * 1024;
 const SMALL = 10;

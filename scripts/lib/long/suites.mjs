@@ -51,6 +51,7 @@ export const RULES = {
       'pool/full_disk',
     ],
   },
+  hardware: { prefixes: ['tests/hardware/'] },
   upgrade: { prefixes: ['tests/upgrade'] },
   history: { prefixes: ['tests/history/'] },
   checker: { prefixes: ['tests/failures/checker', 'tests/backup'] },

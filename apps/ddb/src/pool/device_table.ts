@@ -2,6 +2,7 @@ import { existsSync, readFileSync, readdirSync, statSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 
 import { DeviceRole, SmdDb, deviceFolderRead, smdAssign, smdDevList } from '@daos/bio';
+import { BlobStore, smdRecover } from '@daos/bio/internal';
 import { DaosError, isDaosError, isUuid, type Uuid } from '@daos/common';
 
 import type { DdbDevice } from './ddb_store.js';
@@ -31,9 +32,12 @@ export async function restoreDeviceTable(configPath: string, dbPath: string): Pr
   await checkFree(dbPath, dbPath);
   const targets = targetCountOf(dbPath);
   if (targets === 0) throw new DaosError('NONEXIST', `no pool has a shard in ${dbPath}: the engine creates the device table at startup`);
-  const uuids = await devicesIn(existsSync(configPath) ? dataFolderOf(configPath) : dbPath);
-  return withDb(await SmdDb.open(join(dbPath, SMD_FILE)), (db) => {
-    smdAssign(db, { devices: uuids.map((uuid) => ({ uuid, roles: DeviceRole.DATA })), targets, sysTarget: false });
+  const stores = await BlobStore.list(dbPath);
+  const folders = existsSync(configPath) ? dataFoldersOf(configPath) : [dbPath];
+  const devices = stores.length > 0 ? stores : (await Promise.all(folders.map(devicesIn))).flat();
+  return withDb(await SmdDb.open(join(dbPath, SMD_FILE)), async (db) => {
+    if (stores.length > 0 || folders.length > 1) await smdRecover(db, devices);
+    smdAssign(db, { devices: devices.map(({ uuid }) => ({ uuid, roles: DeviceRole.DATA })), targets, sysTarget: false });
     return devicesOf(db);
   });
 }
@@ -42,9 +46,9 @@ export function devicesOf(db: SmdDb): DdbDevice[] {
   return smdDevList(db).map(({ uuid, state, targets }) => ({ uuid, state, targets }));
 }
 
-async function withDb<T>(db: SmdDb, use: (db: SmdDb) => T): Promise<T> {
+async function withDb<T>(db: SmdDb, use: (db: SmdDb) => T | Promise<T>): Promise<T> {
   try {
-    return use(db);
+    return await use(db);
   } finally {
     await db.close();
   }
@@ -60,20 +64,20 @@ function targetCountOf(dbPath: string): number {
 }
 
 /** Devices of an engine: the folder itself, and with many targets `device-1`, `device-2`, ... in it. */
-async function devicesIn(folder: string): Promise<Uuid[]> {
+async function devicesIn(folder: string): Promise<{ uuid: Uuid; directory: string }[]> {
   const uuids = [await deviceFolderRead(folder)];
   for (;;) {
     try {
       uuids.push(await deviceFolderRead(join(folder, `device-${uuids.length}`)));
     } catch (error) {
-      if (isDaosError(error, 'NONEXIST')) return uuids;
+      if (isDaosError(error, 'NONEXIST')) return uuids.map((uuid) => ({ uuid, directory: folder }));
       throw error;
     }
   }
 }
 
-/** The folder for data that the block-device configuration of an engine names. DER_INVAL. */
-function dataFolderOf(configPath: string): string {
+/** The folders for data that the block-device configuration of an engine names. DER_INVAL. */
+function dataFoldersOf(configPath: string): string[] {
   const refuse = (why: string): never => {
     throw new DaosError('INVAL', `${configPath} is not a valid block device configuration: ${why}`);
   };
@@ -83,15 +87,14 @@ function dataFolderOf(configPath: string): string {
   } catch (error) {
     return refuse((error as Error).message);
   }
-  return filenameIn(file) ?? refuse('it specifies no directory (filename)');
+  const folders = filenamesIn(file);
+  return folders.length > 0 ? folders : refuse('it specifies no directory (filename)');
 }
 
-/** The first `filename` anywhere in it. */
-function filenameIn(value: unknown): string | undefined {
-  if (typeof value !== 'object' || value === null) return undefined;
-  for (const [name, inner] of Object.entries(value)) {
-    const found = name === 'filename' && typeof inner === 'string' ? inner : filenameIn(inner);
-    if (found !== undefined) return found;
-  }
-  return undefined;
+/** Every `filename` anywhere in it. */
+function filenamesIn(value: unknown): string[] {
+  if (typeof value !== 'object' || value === null) return [];
+  return Object.entries(value).flatMap(([name, inner]) =>
+    name === 'filename' && typeof inner === 'string' ? [inner] : filenamesIn(inner),
+  );
 }

@@ -1,5 +1,6 @@
 import { resolve } from 'node:path';
 
+import { SMD_TARGETS_MAX } from '@daos/bio';
 import { ENGINE_TARGETS_MAX } from '@daos/common';
 
 import { faultInsufficient, faultMixedDevices, faultMultiTierNoRoles, faultNoScmTier, faultRamdiskTooSmall } from './config_faults.js';
@@ -23,10 +24,13 @@ export interface ScmTier {
 /** Tier 1: bulk data. */
 export interface DataTier {
   readonly storageClass: 'file' | 'kdev' | 'nvme';
-  /** One folder of data files (class `file`), or devices. */
+  /** Directories (class `file`), or devices. */
   readonly devices: readonly string[];
-  /** Of all devices together. */
+  /** Of each directory. */
   readonly sizeBytes: bigint;
+  readonly isDirect?: boolean;
+  /** The block devices of the server's other engines. */
+  readonly otherDevices?: readonly string[];
 }
 
 export interface Affinity {
@@ -80,7 +84,11 @@ export function completeEngine(file: ServerFile, section: EngineSection, index: 
   if (section.nr_xs_helpers < 0) throw bad('helper stream count must not be negative');
   if ((section.first_core ?? 0) < 0) throw bad('first_core must not be negative');
   checkLogMask(section.log_mask, bad);
-  const tiers = completeTiers(section.storage, bad);
+  const { scm, data } = completeTiers(section.storage, bad);
+  if (data?.storageClass === 'kdev' && section.targets > data.devices.length * SMD_TARGETS_MAX) {
+    throw bad(`a block device serves at most ${SMD_TARGETS_MAX} targets: lower targets, or extend bdev_list`);
+  }
+  const otherDevices = file.engines.filter((_, other) => other !== index).flatMap(blockDevicesOf);
   return {
     index,
     targets: section.targets,
@@ -99,7 +107,8 @@ export function completeEngine(file: ServerFile, section: EngineSection, index: 
     autoFaulty: section.bdev_auto_faulty,
     env: section.env_vars,
     envPassThrough: section.env_pass_through,
-    ...tiers,
+    scm,
+    data: data?.storageClass === 'kdev' ? { ...data, otherDevices } : data,
   };
 }
 
@@ -134,6 +143,7 @@ function completeScm(tier: StorageTier, bad: Complain): ScmTier {
   if (tier.bdev_list || tier.bdev_size !== undefined) {
     throw bad('bdev_list and bdev_size belong to a block device tier');
   }
+  if (tier.bdev_direct_io !== undefined) throw bad('bdev_direct_io belongs to a block device tier');
   const sizeGib = tier.scm_size ?? 0;
   if (storageClass === 'dcpm') {
     if (sizeGib > 0) throw bad('scm_size may not be set when class is dcpm');
@@ -146,20 +156,23 @@ function completeScm(tier: StorageTier, bad: Complain): ScmTier {
 
 function completeData(tier: StorageTier, bad: Complain): DataTier {
   const storageClass = tier.class as DataTier['storageClass'];
-  const devices = tier.bdev_list ?? [];
+  const devices = (tier.bdev_list ?? []).map((path) => (storageClass === 'nvme' ? path : resolve(path)));
   if (tier.scm_mount !== undefined || tier.scm_size !== undefined) {
     throw bad('scm_mount and scm_size belong to tier 0');
   }
   if (devices.length === 0) throw bad(`class ${storageClass} requires non-empty bdev_list`);
   if (new Set(devices).size !== devices.length) throw bad('bdev_list contains a duplicate device');
+  if (storageClass === 'kdev' && tier.bdev_size) throw bad('class kdev uses whole devices: remove bdev_size, or list partitions');
+  if (storageClass === 'kdev' && tier.bdev_direct_io === false) throw bad('class kdev always uses direct I/O: remove bdev_direct_io');
   if (storageClass !== 'file') return { storageClass, devices, sizeBytes: 0n };
   if (!tier.bdev_size) throw bad('class file requires non-zero bdev_size');
-  if (devices.length > 1) throw bad('class file takes one entry in bdev_list: the directory for the data files');
-  return {
-    storageClass,
-    devices: devices.map((path) => resolve(path)),
-    sizeBytes: gibToBytes(tier.bdev_size),
-  };
+  const nested = devices.find((path) => devices.some((other) => path.startsWith(`${other}/`)));
+  if (nested !== undefined) throw bad(`${nested} is inside another entry of bdev_list`);
+  return { storageClass, devices, sizeBytes: gibToBytes(tier.bdev_size), ...(tier.bdev_direct_io && { isDirect: true }) };
+}
+
+function blockDevicesOf({ storage }: EngineSection): string[] {
+  return storage.flatMap((tier) => (tier.class === 'kdev' ? (tier.bdev_list ?? []) : [])).map((path) => resolve(path));
 }
 
 function gibToBytes(gib: number): bigint {

@@ -46,6 +46,8 @@ const storageTier = z.strictObject({
   bdev_list: z.array(z.string()).optional(),
   /** GiB per entry of `bdev_list`. */
   bdev_size: z.number().nonnegative().optional(),
+  /** Not of DAOS: data files bypass the page cache. */
+  bdev_direct_io: z.boolean().optional(),
   bdev_number: whole.optional(),
   bdev_busid_range: z.string().optional(),
   bdev_roles: z.array(z.enum(['data', 'meta', 'wal'])).optional(),

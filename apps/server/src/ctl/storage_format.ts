@@ -89,21 +89,14 @@ async function becomeFormattable(context: ServerContext, instance: EngineInstanc
 
 async function formatDevices(instance: EngineInstance): Promise<NvmeControllerResult[]> {
   const { storage } = instance;
-  if (storage.dataFolder === undefined) {
+  if (storage.dataPaths.length === 0) {
     return [{ pciAddr: NO_ADDRESS, state: { ...SUCCESS, info: 'no block devices configured' }, roleBits: 0 }];
   }
-  try {
-    await storage.formatData();
-    return [{ pciAddr: storage.dataFolder, state: SUCCESS, roleBits: 0 }];
-  } catch (error) {
-    return [
-      {
-        pciAddr: storage.dataFolder,
-        state: failureOf(ResponseStatus.CTL_ERR_NVME, error),
-        roleBits: 0,
-      },
-    ];
-  }
+  const state = await storage.formatData().then(
+    () => SUCCESS,
+    (error: unknown) => failureOf(ResponseStatus.CTL_ERR_NVME, error),
+  );
+  return storage.dataPaths.map((pciAddr) => ({ pciAddr, state, roleBits: 0 }));
 }
 
 const SUCCESS: ResponseState = { status: ResponseStatus.CTL_SUCCESS, error: '', info: '' };

@@ -6,6 +6,7 @@ import { StorageScanResp, SysMemInfo, type StorageScanReq } from '@daos/proto/ct
 import { ScmNamespace } from '@daos/proto/ctl/storage_scm';
 
 import type { ServerContext } from '../context.js';
+import { deviceCapacities } from '../harness/data_capacity.js';
 import type { EngineInstance } from '../harness/instance.js';
 import { localUsage } from '../system/capacity.js';
 import { RANK_NONE } from '../system/member.js';
@@ -18,7 +19,7 @@ export async function storageScan(context: ServerContext, request: StorageScanRe
     const isFormatted = instance.storage.formatNeed() === 'none';
     if (request.scm && isFormatted) namespaces.push(await scmNamespace(context, instance, request.scm.usage));
     if (request.nvme && instance.config.data) {
-      ctrlrs.push(await controller(context, instance, request.nvme.Meta && isFormatted, isFormatted));
+      ctrlrs.push(...(await controllers(context, instance, request.nvme.Meta && isFormatted, isFormatted)));
     }
   }
   const state = { status: ResponseStatus.CTL_SUCCESS, error: '', info: '' };
@@ -51,37 +52,47 @@ async function scmNamespace(context: ServerContext, instance: EngineInstance, wi
   });
 }
 
-async function controller(
+async function controllers(
   context: ServerContext,
   instance: EngineInstance,
   withUsage: boolean,
   isFormatted: boolean,
-): Promise<NvmeController> {
-  const { data } = instance.config;
-  const folder = instance.storage.dataFolder ?? '';
-  const size = data?.sizeBytes ?? 0n;
+): Promise<NvmeController[]> {
+  const { config, storage } = instance;
   const usage = withUsage
     ? (await localUsage(instance, context.ms.localDb?.state.pools ?? [], context.config.isSingleFileSystem)).data
     : undefined;
-  const device =
-    usage &&
-    SmdDevice.fromPartial({
-      uuid: instance.uuid ?? '',
-      tgtIds: Array.from({ length: instance.config.targets }, (_, target) => target),
-      rank: instance.rank ?? RANK_NONE,
-      totalBytes: usage.totalBytes,
-      availBytes: usage.availableBytes,
-      usableBytes: usage.availableBytes,
-      ctrlrNamespaceId: 1,
+  const used = usage ? await deviceCapacities(instance) : [];
+  const targetCount = BigInt(used.flatMap(({ targets }) => targets).length);
+  const controller = async (path: string): Promise<NvmeController> => {
+    const size = (await storage.blockDevices.find((device) => device.path === path)?.sizeBytes()) ?? config.data?.sizeBytes ?? 0n;
+    const smdDevices = used
+      .filter((device) => device.path === path)
+      .map(({ uuid, targets }) => {
+        // tools add up the devices of a rank
+        const share = (bytes = 0n): bigint => (bytes * BigInt(targets.length)) / targetCount;
+        const [totalBytes, availBytes] = [share(usage?.totalBytes), share(usage?.availableBytes)];
+        const rank = instance.rank ?? RANK_NONE;
+        return SmdDevice.fromPartial({
+          uuid,
+          tgtIds: [...targets],
+          rank,
+          totalBytes,
+          availBytes,
+          usableBytes: availBytes,
+          ctrlrNamespaceId: 1,
+        });
+      });
+    // A path is no PCI address, and DAOS's tools refuse anything else in its place.
+    return NvmeController.fromPartial({
+      model: config.data?.storageClass ?? '',
+      serial: path,
+      devState: isFormatted ? NvmeDevState.NORMAL : NvmeDevState.NEW,
+      namespaces: [{ id: 1, size }],
+      smdDevices,
     });
-  // A folder has no PCI address, and DAOS's tools refuse anything else in its place.
-  return NvmeController.fromPartial({
-    model: 'file',
-    serial: folder,
-    devState: isFormatted ? NvmeDevState.NORMAL : NvmeDevState.NEW,
-    namespaces: [{ id: 1, size }],
-    smdDevices: device ? [device] : [],
-  });
+  };
+  return Promise.all([...new Set([...storage.dataPaths, ...used.map(({ path }) => path)])].map(controller));
 }
 
 /** Memory and huge pages of this host, from the kernel. */

@@ -62,9 +62,9 @@ export function engineCommand(
     '-s',
     storage.mount,
     '-T',
-    storage.dataFolder === undefined ? '1' : '2',
+    config.data ? '2' : '1',
   ];
-  if (storage.dataFolder !== undefined) args.push('-n', storage.dataConfigPath);
+  if (config.data) args.push('-n', storage.dataConfigPath);
   if (config.modules !== '') args.push('-m', config.modules);
   if (config.pinnedNumaNode !== undefined) args.push('-p', String(config.pinnedNumaNode));
   if (config.affinity) args.push('--cpus', config.affinity.cpus.join());

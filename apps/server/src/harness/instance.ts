@@ -113,7 +113,7 @@ export class EngineInstance {
     readonly config: EngineConfig,
     private readonly options: InstanceOptions,
   ) {
-    this.storage = new EngineStorage(config);
+    this.storage = new EngineStorage(config, undefined, options.systemName);
   }
 
   get index(): number {
@@ -322,7 +322,7 @@ export class EngineInstance {
     const { mount } = this.storage;
     if (!hasSuperblock(mount)) {
       this.startedOn = uuidGenerate();
-      await this.storage.replacedData?.setSuccessor(this.startedOn);
+      for (const kept of this.storage.replacedData) await kept.setSuccessor(this.startedOn);
       await writeSuperblock(mount, newSuperblock(this.startedOn, systemName, faultDomain));
     }
     // a killed process may have renamed the superblock into place without syncing the directory
@@ -343,7 +343,7 @@ export class EngineInstance {
       );
     }
     this.superblock = block;
-    await this.storage.replacedData?.restoreFor(block.uuid);
+    for (const kept of this.storage.replacedData) await kept.restoreFor(block.uuid);
     if (block.hostfaultdomain !== faultDomain) await this.updateSuperblock({ hostfaultdomain: faultDomain });
   }
 
@@ -409,7 +409,8 @@ export class EngineInstance {
       const incarnation = String(notify.incarnation);
       const outcome = await this.options.hooks.join(this, notify, { ...this.superblock, incarnation }, wanted, this.replaces);
       // An engine with new metadata would delete the files on that disk as orphans.
-      if (this.replaces && (await this.storage.hasDataArrived())) throw new Error(`a disk was mounted at ${this.storage.dataFolder}`);
+      if (this.replaces && (await this.storage.hasDataArrived()))
+        throw new Error(`a disk was mounted at ${this.storage.dataFolders.join(', ')}`);
       wanted.throwIfAborted();
       this.replaces = false;
       await this.updateSuperblock({ rank: outcome.rank, validrank: true, uri: notify.uri, incarnation, targets: this.config.targets });

@@ -8,11 +8,12 @@ import { isUuid } from '@daos/common';
 import { Fault, formatBinaryBytes } from '@daos/control';
 import { replaceReserved } from '@daos/native/internal';
 
-import type { EngineConfig } from '../config/engine_config.js';
+import type { DataTier, EngineConfig } from '../config/engine_config.js';
 import { faultNoHardware, faultStorageAlreadyFormatted } from '../faults.js';
 import { expectArrival } from './mounts/arrival.js';
 import { ReplacedData } from './mounts/replaced_data.js';
 import { SUPERBLOCK_NAME, hasSuperblock, readSuperblock, setSuperblockAside } from './superblock.js';
+import { TierDevice } from './tier_device.js';
 import { DATA_TIER, METADATA_TIER, TierDirectory, freeBytesAt, notFormattable } from './tier_directory.js';
 
 const run = promisify(execFile);
@@ -35,8 +36,10 @@ export interface TierCapacity {
 /** The storage of one engine on this host: is it formatted, format it, how large is it. */
 export class EngineStorage {
   private readonly metadata: TierDirectory;
-  private readonly data: TierDirectory | undefined;
-  readonly replacedData: ReplacedData | undefined;
+  /** The data tier has either directories or block devices. */
+  private readonly directories: readonly TierDirectory[];
+  readonly blockDevices: readonly TierDevice[];
+  readonly replacedData: readonly ReplacedData[];
   /** Whether the disk of a tier was mounted since `expectMounts`. */
   hasMetadataArrived = () => Promise.resolve(false);
   hasDataArrived = () => Promise.resolve(false);
@@ -45,21 +48,26 @@ export class EngineStorage {
   constructor(
     private readonly config: EngineConfig,
     private readonly freeBytes = freeBytesAt,
+    systemName = 'daos_server',
   ) {
     if (config.scm.storageClass === 'dcpm') throw faultNoHardware('dcpm');
-    if (config.data && config.data.storageClass !== 'file') throw faultNoHardware(config.data.storageClass);
-    const { mount, dataFolder } = this;
-    this.metadata = new TierDirectory(mount, METADATA_TIER, dataFolder);
-    this.data = dataFolder === undefined ? undefined : new TierDirectory(dataFolder, DATA_TIER, mount);
-    this.replacedData = this.data && new ReplacedData(this.data);
+    if (config.data?.storageClass === 'nvme') throw faultNoHardware('nvme');
+    const { mount, dataPaths, dataFolders } = this;
+    this.metadata = new TierDirectory(mount, METADATA_TIER, dataFolders);
+    this.directories = dataFolders.map((path) => new TierDirectory(path, DATA_TIER, [mount]));
+    this.blockDevices = dataFolders.length > 0 ? [] : dataPaths.map((path) => new TierDevice(path, { systemName, storageDir: mount }));
+    this.replacedData = this.directories.map((directory) => new ReplacedData(directory));
   }
 
   get mount(): string {
     return this.config.scm.mount;
   }
-  /** Folder of the data files; undefined when all data lives in the SCM tier. */
-  get dataFolder(): string | undefined {
-    return this.config.data?.devices[0];
+  /** Empty when all data lives in the SCM tier. */
+  get dataPaths(): readonly string[] {
+    return this.config.data?.devices ?? [];
+  }
+  get dataFolders(): readonly string[] {
+    return this.config.data?.storageClass === 'file' ? this.dataPaths : [];
   }
   get dataConfigPath(): string {
     return join(this.mount, 'daos_nvme.conf');
@@ -78,22 +86,28 @@ export class EngineStorage {
 
   async expectMounts(): Promise<void> {
     this.hasMetadataArrived = await expectArrival(this.metadata, SUPERBLOCK_NAME);
-    if (this.data) this.hasDataArrived = await expectArrival(this.data, DATA_TIER.mark);
+    const arrivals = await Promise.all(this.directories.map((directory) => expectArrival(directory, DATA_TIER.mark)));
+    // an engine that started on the first disk would declare the others faulty
+    this.hasDataArrived = async () =>
+      (await Promise.all(arrivals.map((hasArrived) => hasArrived()))).includes(true) &&
+      (await this.markedPaths()).length === arrivals.length;
   }
 
   /** Frees what a replacement has kept, once a pool uses the new storage, or has tried to and may lack the space. */
   async dropReplacedData(): Promise<void> {
-    const successor = await this.replacedData?.successor();
-    if (successor === undefined) return;
-    // In this order: the intact disk has pools too, and may be mounted at any moment.
-    const isUsed = this.hasPools() || existsSync(join(this.mount, 'NEWBORNS'));
-    if (isUsed && readSuperblock(this.mount).uuid === successor) await this.replacedData?.discard();
+    for (const kept of this.replacedData) {
+      const successor = await kept.successor();
+      if (successor === undefined) continue;
+      // In this order: the intact disk has pools too, and may be mounted at any moment.
+      const isUsed = this.hasPools() || existsSync(join(this.mount, 'NEWBORNS'));
+      if (isUsed && readSuperblock(this.mount).uuid === successor) await kept.discard();
+    }
   }
 
   /** Throws what a format has to be refused for. `discardsData`: the administrator knows that the storage was in use. */
   async checkFormattable(discardsData = false): Promise<void> {
     await this.metadata.checkFormattable();
-    await this.data?.checkFormattable();
+    for (const device of this.data) await device.checkFormattable();
     const orphaned = discardsData ? undefined : await this.orphanedData();
     if (orphaned) throw orphaned;
     await this.checkRoom();
@@ -101,9 +115,10 @@ export class EngineStorage {
 
   /** The fault to report when the data tier is in use but the metadata tier is blank: most likely its disk is not mounted. */
   async orphanedData(): Promise<Fault | undefined> {
-    if (!(await this.data?.isMarked()) || (await this.metadata.isMarked())) return undefined;
+    const [marked] = await this.markedPaths();
+    if (marked === undefined || (await this.metadata.isMarked())) return undefined;
     const remedy = 'mount its disk; if it is lost, format with --replace, or with --force for a new system';
-    return notFormattable(this.mount, `it has no metadata, but ${this.dataFolder} holds an engine's data tier`, remedy);
+    return notFormattable(this.mount, `it has no metadata, but ${marked} holds an engine's data tier`, remedy);
   }
 
   /** Each pool has a folder with its UUID as its name. */
@@ -114,8 +129,7 @@ export class EngineStorage {
   /** Makes the SCM tier empty and ready for a superblock. Refuses formatted storage without `reformat`. */
   async formatScm(reformat: boolean, replace = false): Promise<void> {
     if (this.formatNeed() === 'none' && !reformat) throw faultStorageAlreadyFormatted(this.mount);
-    if (!replace) await this.replacedData?.discard();
-    else if (await this.data?.isMarked()) await this.replacedData?.keep();
+    for (const kept of this.replacedData) await (replace ? kept.keep() : kept.discard());
     await this.clear();
     await this.metadata.create();
     if (this.config.scm.storageClass === 'ram') await this.mountTmpfs();
@@ -123,7 +137,7 @@ export class EngineStorage {
 
   /** Makes the data tier and the file that tells the engine where it is. */
   async formatData(): Promise<void> {
-    await this.data?.create();
+    for (const device of this.data) await device.create();
     await this.writeDataConfig();
   }
 
@@ -135,11 +149,8 @@ export class EngineStorage {
   /** Called at every start, so that a changed configuration reaches the engine. */
   async writeDataConfig(): Promise<void> {
     const { data } = this.config;
-    if (!data || this.dataFolder === undefined) return;
-    await replaceReserved(
-      this.dataConfigPath,
-      `${JSON.stringify(dataConfig(this.dataFolder, data.sizeBytes, this.config.autoFaulty), undefined, 2)}\n`,
-    );
+    if (!data) return;
+    await replaceReserved(this.dataConfigPath, `${JSON.stringify(dataConfig(data, this.config.autoFaulty), undefined, 2)}\n`);
   }
 
   async scmCapacity(): Promise<TierCapacity> {
@@ -151,10 +162,12 @@ export class EngineStorage {
     };
   }
 
-  async dataCapacity(): Promise<TierCapacity | undefined> {
-    const { data } = this.config;
-    if (!data || this.dataFolder === undefined) return undefined;
-    return { ...(await folderCapacity(this.dataFolder, data.sizeBytes)), reserveBytes: 0n };
+  private get data(): readonly (TierDirectory | TierDevice)[] {
+    return [...this.directories, ...this.blockDevices];
+  }
+
+  private async markedPaths(): Promise<string[]> {
+    return (await Promise.all(this.data.map(async (device) => ((await device.isMarked()) ? [device.path] : [])))).flat();
   }
 
   /** Tiers on one file system have to fit together. */
@@ -162,7 +175,7 @@ export class EngineStorage {
     const { scm, data, index } = this.config;
     const tiers = [
       ...(scm.storageClass === 'file' ? [{ directory: this.metadata, key: 'scm_size', bytes: scm.sizeBytes }] : []),
-      ...(this.data && data ? [{ directory: this.data, key: 'bdev_size', bytes: data.sizeBytes }] : []),
+      ...this.directories.map((directory) => ({ directory, key: 'bdev_size', bytes: data?.sizeBytes ?? 0n })),
     ];
     for (const { directory } of tiers) {
       const together = tiers.filter((other) => other.directory.device === directory.device);
@@ -174,7 +187,7 @@ export class EngineStorage {
         domain: 'storage',
         code: 201,
         description: `engine ${index} is configured for ${formatBinaryBytes(wanted)}, but ${directory.path} has only ${formatBinaryBytes(available)} available`,
-        resolution: `lower ${together.map(({ key }) => key).join(' and ')} in the server config file, or use a larger disk, then restart daos_server`,
+        resolution: `lower ${[...new Set(together.map(({ key }) => key))].join(' and ')} in the server config file, or use a larger disk, then restart daos_server`,
       });
     }
   }
@@ -182,7 +195,7 @@ export class EngineStorage {
   private async clear(): Promise<void> {
     // The superblock is renamed first, and removed last: storage that is half removed does not look formatted, but still ours.
     await setSuperblockAside(this.mount);
-    await this.data?.clear();
+    for (const directory of this.directories) await directory.clear();
     await this.metadata.clear();
     if (this.config.scm.storageClass === 'ram' && this.metadata.exists && isMountPoint(this.mount)) await run('umount', [this.mount]);
   }
@@ -206,25 +219,27 @@ export class EngineStorage {
 }
 
 /** In the form of a block-device configuration, so that tools that read one find the tier. */
-function dataConfig(folder: string, sizeBytes: bigint, autoFaulty: EngineConfig['autoFaulty']): object {
-  const config = autoFaulty ? [{ method: 'auto_faulty', params: autoFaulty }] : [];
+function dataConfig(
+  { storageClass, devices, sizeBytes, isDirect, otherDevices }: DataTier,
+  autoFaulty: EngineConfig['autoFaulty'],
+): object {
+  const tier = { method: 'data_tier', params: { class: storageClass, direct_io: isDirect, other_devices: otherDevices } };
+  const config = devices.map((filename, index) => ({
+    method: 'bdev_aio_create',
+    params: { name: `AIO_${index}`, filename, block_size: 4096, size: Number(sizeBytes) },
+  }));
   return {
-    daos_data: { config },
-    subsystems: [
-      {
-        subsystem: 'bdev',
-        config: [
-          {
-            method: 'bdev_aio_create',
-            params: { name: 'AIO_0', filename: folder, block_size: 4096, size: Number(sizeBytes) },
-          },
-        ],
-      },
-    ],
+    daos_data: {
+      config: [
+        ...(autoFaulty ? [{ method: 'auto_faulty', params: autoFaulty }] : []),
+        ...(storageClass === 'kdev' || isDirect ? [tier] : []),
+      ],
+    },
+    subsystems: [{ subsystem: 'bdev', config }],
   };
 }
 
-async function folderCapacity(folder: string, configuredBytes: bigint): Promise<{ totalBytes: bigint; freeBytes: bigint }> {
+export async function folderCapacity(folder: string, configuredBytes: bigint): Promise<{ totalBytes: bigint; freeBytes: bigint }> {
   const fs = await statfs(folder, { bigint: true });
   const size = fs.blocks * fs.bsize;
   return {

@@ -68,8 +68,7 @@ export class StorageWatch {
 }
 
 export function watched({ rank, state, storage }: EngineInstance): WatchedEngine {
-  const { mount, dataFolder } = storage;
-  return { rank, isReady: state === 'Ready', folders: dataFolder === undefined ? [mount] : [mount, dataFolder] };
+  return { rank, isReady: state === 'Ready', folders: [storage.mount, ...storage.dataFolders] };
 }
 
 /** Why nothing can be stored in a folder, and what to do; undefined when there is room. A quota shows only when something is written. */

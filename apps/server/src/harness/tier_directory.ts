@@ -31,7 +31,7 @@ export const METADATA_TIER: TierKind = {
   mark: FORMER_NAME,
   isMarked: (path) => hasSuperblock(path) || hasFormerSuperblock(path),
   distinctive: /^(superblock(\.(new|tmp|old))?|daos_nvme\.conf(\.(new|tmp))?|control_raft|engine\.pid)$/,
-  common: /^((clock|device)(\.new)?|device-\d+|smd\.mdb(-lock)?|NEWBORNS|ZOMBIES(\..+)?)$/,
+  common: /^((clock|device)(\.new)?|device-\d+|smd\.mdb(-lock)?|kdev|NEWBORNS|ZOMBIES(\..+)?)$/,
 };
 
 export const DATA_TIER: TierKind = {
@@ -50,11 +50,11 @@ export const DATA_TIER: TierKind = {
  * writable. So it is never removed or replaced, and neither is an entry that DAOS did not create.
  */
 export class TierDirectory {
-  /** `neighbor`: the directory of the other tier, which may be inside this one. */
+  /** `neighbors`: the directories of the other tier, which may be inside this one. */
   constructor(
     readonly path: string,
     private readonly kind: TierKind,
-    private readonly neighbor = '',
+    private readonly neighbors: readonly string[] = [],
   ) {}
 
   get exists(): boolean {
@@ -123,7 +123,8 @@ export class TierDirectory {
     if (!this.exists) return found;
     const isMarked = await this.isMarked();
     for (const name of (await readdir(path)).sort()) {
-      if (name === 'lost+found' || name === KEPT_NAME || `${this.neighbor}/`.startsWith(`${join(path, name)}/`)) continue;
+      if (name === 'lost+found' || name === KEPT_NAME || this.neighbors.some((other) => `${other}/`.startsWith(`${join(path, name)}/`)))
+        continue;
       const isOwn = kind.distinctive.test(name) || (isMarked && (kind.common.test(name) || (await isPoolDirectory(join(path, name)))));
       (isOwn ? found.own : found.foreign).push(name);
     }

@@ -2,6 +2,7 @@ import type { RpcTransport } from '@daos/control';
 import { unaryMethod } from '@daos/proto';
 import { StorageScanReq, StorageScanResp } from '@daos/proto/ctl/storage';
 
+import { dataCapacity, deviceCapacities } from '../harness/data_capacity.js';
 import type { Harness } from '../harness/harness.js';
 import type { EngineInstance } from '../harness/instance.js';
 import type { TierCapacity } from '../harness/storage.js';
@@ -36,7 +37,7 @@ export async function localUsage(instance: EngineInstance, pools: readonly PoolR
   const { rank } = instance;
   const allocated = (tier: number) => (rank === undefined ? 0n : allocatedBytes(pools, rank, tier));
   const scm = tierUsage(await instance.storage.scmCapacity(), allocated(0), grows);
-  const data = await instance.storage.dataCapacity();
+  const data = instance.config.data && dataCapacity(await deviceCapacities(instance), instance.config.targets);
   return { scm, data: data && tierUsage(data, allocated(1), grows) };
 }
 
@@ -61,7 +62,8 @@ export async function rankUsage(
   const scan = await transport.call(member.address, STORAGE_SCAN, request, { timeoutMs: SCAN_TIMEOUT_MS });
   const mount = scan.scm?.namespaces.find((namespace) => namespace.mount?.rank === member.rank)?.mount;
   if (!mount) throw new Error(`server ${member.address} reports no storage of rank ${member.rank}`);
-  const device = scan.nvme?.ctrlrs.flatMap((ctrlr) => ctrlr.smdDevices).find((smd) => smd.rank === member.rank);
+  const devices = scan.nvme?.ctrlrs.flatMap((ctrlr) => ctrlr.smdDevices).filter((smd) => smd.rank === member.rank) ?? [];
+  const sum = (key: 'totalBytes' | 'usableBytes'): bigint => devices.reduce((bytes, device) => bytes + device[key], 0n);
   // A server that holds no system database cannot know the pools: they are taken off here.
   const minus = (total: bigint, usable: bigint, tier: number): TierUsage => {
     const left = total - allocatedBytes(pools, member.rank, tier);
@@ -70,6 +72,6 @@ export async function rankUsage(
   };
   return {
     scm: minus(mount.totalBytes, mount.usableBytes, 0),
-    data: device && minus(device.totalBytes, device.usableBytes, 1),
+    data: devices.length > 0 ? minus(sum('totalBytes'), sum('usableBytes'), 1) : undefined,
   };
 }

@@ -1,5 +1,5 @@
 import type { RpcDef } from '@daos/cart';
-import { DaosError, UUID_NIL } from '@daos/common';
+import { DaosError, UUID_NIL, type Uuid } from '@daos/common';
 import { failPoint } from '@daos/engine';
 import { FailId } from '@daos/gurt';
 import { dcRsvcCall, type DcOptions } from '@daos/pool/dc';
@@ -63,12 +63,13 @@ export function serveContainerTargets(system: PoolSystem, of: FindContService): 
 }
 
 /** What the leader tells every engine goes on to all of its targets. */
-function serveNotices({ xs, caller }: PoolSystem): void {
-  const relay = <Req>(rpc: RpcDef<Req, object>, operation: string, check?: (input: Req) => void): void => {
+function serveNotices(system: PoolSystem): void {
+  const { xs, caller } = system;
+  const relay = <Req extends { pool: Uuid }>(rpc: RpcDef<Req, object>, operation: string, check?: (input: Req) => void): void => {
     caller.handle(rpc, async (request) => {
       checkServer(rpc.name, request);
       check?.(request.input);
-      await xs.onTargets(operation, request.input);
+      await xs.onTargets(operation, request.input, system.targetsOf(request.input.pool));
       return { output: {} };
     });
   };
@@ -180,7 +181,10 @@ function serveQuotas(system: PoolSystem, of: FindContService): void {
   const { xs, caller } = system;
   const serverOnly = { serverOnly: true };
   const report = async (request: UsageRequest): Promise<UsageReport[]> =>
-    sumReports(await xs.onTargets<UsageRequest, UsageReport[]>(ContTargetOp.USAGE, request), request.containers.length);
+    sumReports(
+      await xs.onTargets<UsageRequest, UsageReport[]>(ContTargetOp.USAGE, request, system.targetsOf(request.pool)),
+      request.containers.length,
+    );
   caller.handle(CONT_TGT_SPACE, async (request) => {
     checkServer(CONT_TGT_SPACE.name, request);
     return { output: { usages: await report(request.input) } };

@@ -91,7 +91,12 @@ function deviceToWire(xs: Xstream, device: DeviceListing): SmdDevice {
     availBytes: space.availableBytes,
     rank: xs.engine.rank,
     roleBits: device.roles,
-    ctrlr: { model: 'file', pciAddr: device.folder, devState: NvmeDevState[device.reported], ledState: LedState[device.led] },
+    ctrlr: {
+      model: xs.engine.dataTier?.storageClass ?? 'file',
+      pciAddr: device.folder,
+      devState: NvmeDevState[device.reported],
+      ledState: LedState[device.led],
+    },
     ctrlrNamespaceId: 1,
   });
 }

@@ -1,3 +1,4 @@
+import { BioFile } from '@daos/bio';
 import type { EngineModule } from '@daos/engine';
 import type { DataOpener } from '@daos/vos';
 
@@ -14,6 +15,8 @@ import { serveOwnTargets } from './membership/own_targets.js';
 import { servePools } from './handlers.js';
 import { POOL_SYSTEM, PoolSystem } from './system.js';
 
+const openDirect: DataOpener = (path, device) => BioFile.open(path, { device, direct: true });
+
 /** How the pool module works, where that is not the usual. For tests. */
 export interface PoolModuleOptions {
   readonly openData?: DataOpener;
@@ -26,7 +29,7 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
     id: 2,
     version: 7,
     startTarget(xs) {
-      const children = startChildren(xs, openData);
+      const children = startChildren(xs, openData ?? (xs.engine.dataTier?.isDirect ? openDirect : undefined));
       const device = startTargetDevice(xs, children);
       const repair = startShardRepair(xs, children);
       const reopener = new ShardReopener(xs, children);

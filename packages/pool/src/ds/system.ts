@@ -1,12 +1,13 @@
 import { setMaxListeners } from 'node:events';
 
-import { DaosError, PoolMap, isDaosError, isNoRoom, pause, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, PoolMap, isDaosError, isNoRoom, pause, type Uuid } from '@daos/common';
 import { IvClassId, raiseRas, tlsKey, type IvWireClass, type Xstream } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import { RdbReplica, RdbRouter, type StorageState } from '@daos/rdb';
 import { RsvcRegistry } from '@daos/rsvc';
 import type { VosPoolInfo } from '@daos/vos';
 
+import { excludeOwnTargets } from './membership/own_targets.js';
 import { LeaderSearch } from '../dc/leader_search.js';
 import type { ServicePeer } from '../dc/service_call.js';
 import type { PoolTgtCreateParams } from './api.js';
@@ -204,7 +205,9 @@ export class PoolSystem {
     for (await pause(START_RETRY_MS, signal); !signal.aborted && this.storage.exists(pool); await pause(START_RETRY_MS, signal)) {
       try {
         await this.alone(pool, () => this.startStored(pool));
-        return log.info(`pool ${pool} has started after disk errors`);
+        log.info(`pool ${pool} has started after disk errors`);
+        const withdrawn = this.storage.targets.filter((target) => this.storage.devices.isWithdrawn(target));
+        return withdrawn.length > 0 ? await excludeOwnTargets(this, withdrawn, [pool]) : undefined;
       } catch (error) {
         if (!isDiskTrouble(error) && !isDaosError(error, 'AGAIN')) return log.error(`cannot start pool ${pool}: ${String(error)}`);
       }
@@ -295,13 +298,25 @@ export class PoolSystem {
 
   /** Space of the pool on this engine's targets. */
   async querySpace(pool: Uuid): Promise<TargetSpace[]> {
-    return (await this.queryShards(pool)).map(({ scm, nvme }, target) => ({ target, scm, nvme }));
+    return (await this.queryShards(pool)).flatMap((shard, target) => (shard ? [{ target, scm: shard.scm, nvme: shard.nvme }] : []));
   }
 
-  /** The pool's shards on this engine, by target index. */
-  async queryShards(pool: Uuid): Promise<readonly VosPoolInfo[]> {
+  /** The pool's shards on this engine, by target index. Undefined for a withdrawn target. */
+  async queryShards(pool: Uuid): Promise<readonly (VosPoolInfo | undefined)[]> {
     this.lookup(pool);
-    return this.xs.onTargets<Uuid, VosPoolInfo>(ChildOp.QUERY, pool);
+    const { targets, devices } = this.storage;
+    const asked = targets.filter((target) => !devices.isWithdrawn(target));
+    const shards = await this.xs.onTargets<Uuid, VosPoolInfo>(ChildOp.QUERY, pool, asked);
+    return targets.map((target) => shards[asked.indexOf(target)]);
+  }
+
+  /** The targets that take part in a pool's work: all but those that are both withdrawn and excluded from it. */
+  targetsOf(pool: Uuid): number[] {
+    const { targets, devices } = this.storage;
+    const statusOf = (target: number): number => this.pools.get(pool)?.map?.targetOf(this.xs.engine.rank, target)?.status ?? 0;
+    return targets.filter(
+      (target) => !devices.isWithdrawn(target) || (statusOf(target) & (ComponentStatus.DOWN | ComponentStatus.DOWNOUT)) === 0,
+    );
   }
 
   /** As the leader told; before it did, a replica here is the place to ask. */

@@ -45,7 +45,7 @@ export class MountWatch extends Upkeep {
     } else if (instance.state === 'Ready') {
       await storage.dropReplacedData();
     } else if (instance.state === 'Stopped' && instance.lastError !== '' && (await storage.hasDataArrived())) {
-      this.startOn(storage.dataFolder);
+      this.startOn(storage.dataFolders.join(', '));
     }
   }
 
@@ -54,7 +54,7 @@ export class MountWatch extends Upkeep {
     return (isCommanded || (await instance.storage.hasMetadataArrived())) && instance.hasOtherStorage();
   }
 
-  private startOn(directory = ''): void {
+  private startOn(directory: string): void {
     if (this.isStopped) return;
     this.watch.log.notice(`formatted storage has appeared at ${directory}: starting engine ${this.instance.index} on it`);
     this.instance.start();

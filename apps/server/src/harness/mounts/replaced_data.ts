@@ -25,7 +25,7 @@ export class ReplacedData {
   }
 
   async keep(): Promise<void> {
-    if (this.isComplete) return;
+    if (this.isComplete || !(await this.tier.isMarked())) return;
     await mkdir(this.path, { recursive: true, mode: 0o700 });
     await move(await this.tier.ownEntries(), this.tier.path, this.path);
   }

@@ -110,12 +110,10 @@ export class PoolCreator {
     const usages = [...byRank.values()];
     const hasData = usages.every((usage) => usage.data !== undefined);
     const [engine] = config.engines;
-    const isFileBacked = engine?.data?.storageClass === 'file';
     const tierBytes = requestedTierBytes(request, {
       count: members.length,
       targets: engine?.targets ?? 1,
       hasData,
-      isFileBacked,
     });
     await requireRoom(this.context, byRank, tierBytes, largestPoolHint(request, usages));
     return tierBytes;

@@ -11,17 +11,13 @@ const GB = 1e9;
 const MIB = 1024n * 1024n;
 /** Least SCM space of one target. */
 const SCM_BYTES_MIN_PER_TARGET = 16n * MIB;
-/** Least NVMe space of one target: one cluster of a device; files have no clusters. */
-const NVME_BYTES_MIN_PER_TARGET = 1024n * MIB;
-const FILE_BYTES_MIN_PER_TARGET = 16n * MIB;
+const NVME_BYTES_MIN_PER_TARGET = 16n * MIB;
 
 /** What the ranks of a pool have in common. */
 export interface RankShape {
   readonly count: number;
   readonly targets: number;
   readonly hasData: boolean;
-  /** The data tier is a folder of files, not a device. */
-  readonly isFileBacked: boolean;
 }
 
 /** Bytes per rank of the tiers: SCM, NVMe. */
@@ -35,10 +31,9 @@ export function requestedTierBytes(request: PoolCreateReq, ranks: RankShape): Ti
   const { targets, hasData } = ranks;
   if (request.memRatio > 0) throw faultMemRatioWithoutRoles();
   const [scm, nvme] = request.tierBytes.length > 0 ? explicitBytes(request, hasData) : ratioBytes(request, ranks.count, hasData);
-  const nvmeMinPerTarget = ranks.isFileBacked ? FILE_BYTES_MIN_PER_TARGET : NVME_BYTES_MIN_PER_TARGET;
-  const least: TierBytes = [SCM_BYTES_MIN_PER_TARGET * BigInt(targets), nvme === 0n ? 0n : nvmeMinPerTarget * BigInt(targets)];
+  const least: TierBytes = [SCM_BYTES_MIN_PER_TARGET * BigInt(targets), nvme === 0n ? 0n : NVME_BYTES_MIN_PER_TARGET * BigInt(targets)];
   if (scm < least[0]) throw faultScmTooSmall(SCM_BYTES_MIN_PER_TARGET, adviceOf(request, least, ranks, 'SCM'));
-  if (nvme < least[1]) throw faultNvmeTooSmall(nvmeMinPerTarget, adviceOf(request, least, ranks, 'NVMe'));
+  if (nvme < least[1]) throw faultNvmeTooSmall(NVME_BYTES_MIN_PER_TARGET, adviceOf(request, least, ranks, 'NVMe'));
   return [scm, nvme];
 }
 

@@ -8,7 +8,7 @@ import { PoolStorage } from '@daos/pool/ds';
 import { CHK_RELAY_REPLY, CHK_RELAY_REQUEST, CHK_TIMEOUT_MS, CheckRpc, type PoolClue } from '../../check_rpc.js';
 import { damageOf } from './damage.js';
 import { CheckReplicas } from './replicas.js';
-import { ShardOp, startShards, type ShardContents, type ShardReset } from './shards.js';
+import { SHARD_PLACE, ShardOp, startShards, type ShardContents, type ShardId, type ShardReset } from './shards.js';
 
 /**
  * Check mode: inspects and repairs this engine's storage for the checker, which runs in the leader of the management service. It is loaded
@@ -18,6 +18,8 @@ export const checkModule: EngineModule = { name: 'chk', id: 12, version: 1, star
 
 function startSystem(xs: Xstream): ModuleInstance {
   const storage = new PoolStorage(xs.engine);
+  const { devices } = storage;
+  xs.operation(SHARD_PLACE, ({ pool, target }: ShardId) => storage.shard(pool, target));
   const replicas = new CheckReplicas(xs, storage);
   let tail: Promise<unknown> = Promise.resolve();
   /** One request at a time: each opens files exclusively. */
@@ -42,12 +44,19 @@ function startSystem(xs: Xstream): ModuleInstance {
   repair(CheckRpc.CONT_DESTROY, (input) => xs.onTargets(ShardOp.DESTROY_CONTAINER, input));
   repair(CheckRpc.REPLICA_RETIRE, ({ pool }) => replicas.retire(pool));
   repair(CheckRpc.REPLICA_DICTATE, ({ pool, termMin }) => replicas.dictate(pool, termMin));
-  repair(CheckRpc.SHARD_RESET, ({ targets, ...reset }) => xs.onTargets<ShardReset, void>(ShardOp.RESET, reset, targets));
+  repair(CheckRpc.SHARD_RESET, ({ targets, ...reset }) => {
+    devices.checkWorking(targets);
+    return xs.onTargets<ShardReset, void>(ShardOp.RESET, reset, targets);
+  });
   repair(CheckRpc.MAP_STORE, ({ pool, map, term, svcRanks }) =>
     storage.writeMap(pool, { mapVersion: map.version, map: map.bytes, term, leaderRank: svcRanks[0] ?? xs.engine.rank, svcRanks }),
   );
   xs.handleDrpc(DrpcModule.CHECK, (method, body) => relay(xs, method, body));
-  return { cleanup: () => tail.then(() => replicas.stopAll()) };
+  return {
+    setup: async () => (devices.isFixed ? undefined : (await devices.open()).close()),
+    cleanup: () => tail.then(() => replicas.stopAll()),
+    fini: () => devices.close(),
+  };
 }
 
 async function inspect(xs: Xstream, storage: PoolStorage, replicas: CheckReplicas, pool: Uuid): Promise<PoolClue> {

@@ -13,6 +13,14 @@ import { damageOf, retire } from './damage.js';
 /** Operations that the system xstream runs on targets. */
 export const ShardOp = { INSPECT: 'chk.inspect', DESTROY_CONTAINER: 'chk.destroyContainer', RESET: 'chk.reset' } as const;
 
+/** An operation of the system xstream, which knows the devices. */
+export const SHARD_PLACE = 'chk.place';
+
+export interface ShardId {
+  readonly pool: Uuid;
+  readonly target: number;
+}
+
 export interface ShardContents {
   readonly clue: ShardClue;
   readonly containers: readonly Uuid[];
@@ -26,7 +34,7 @@ export interface ShardReset {
 
 /** Serves `ShardOp` on one target. A shard is open only during an operation. */
 export function startShards(xs: TargetXstream): ModuleInstance {
-  const shards = new CheckShards(new PoolStorage(xs.engine), xs.target);
+  const shards = new CheckShards(new PoolStorage(xs.engine), xs);
   xs.operation(ShardOp.INSPECT, (pool: Uuid) => shards.inspect(pool));
   xs.operation(ShardOp.DESTROY_CONTAINER, ({ pool, container }: { pool: Uuid; container: Uuid }) =>
     shards.destroyContainer(pool, container),
@@ -38,11 +46,11 @@ export function startShards(xs: TargetXstream): ModuleInstance {
 class CheckShards {
   constructor(
     private readonly storage: PoolStorage,
-    private readonly target: number,
+    private readonly xs: TargetXstream,
   ) {}
 
   async inspect(pool: Uuid): Promise<ShardContents> {
-    if (!existsSync(this.place(pool).dir)) return { clue: {}, containers: [] };
+    if (!existsSync((await this.place(pool)).dir)) return { clue: {}, containers: [] };
     try {
       return await this.opened(pool, { readOnly: true }, (vos) => {
         const { scm, nvme } = vos.query();
@@ -59,7 +67,7 @@ class CheckShards {
   }
 
   async reset({ pool, ...size }: ShardReset): Promise<void> {
-    const place = this.place(pool);
+    const place = await this.place(pool);
     const { dir, dataPath } = place;
     await retire(dataPath === undefined ? [dir] : [dir, dataPath]);
     if (dataPath !== undefined) await mkdir(dirname(dataPath), { recursive: true });
@@ -78,7 +86,7 @@ class CheckShards {
   }
 
   private async opened<T>(pool: Uuid, mode: { readOnly: boolean }, work: (vos: VosPool) => T | Promise<T>): Promise<T> {
-    const vos = await vosPoolOpen({ ...this.place(pool), uuid: pool, ...mode });
+    const vos = await vosPoolOpen({ ...(await this.place(pool)), uuid: pool, ...mode });
     try {
       return await work(vos);
     } finally {
@@ -86,8 +94,11 @@ class CheckShards {
     }
   }
 
-  private place(pool: Uuid): { dir: string; dataPath?: string } {
-    const { dir, dataPath } = this.storage.shard(pool, this.target);
+  private async place(pool: Uuid): Promise<{ dir: string; dataPath?: string }> {
+    const { dir, dataPath } = await this.xs.onSystem<ShardId, ReturnType<PoolStorage['shard']>>(SHARD_PLACE, {
+      pool,
+      target: this.xs.target,
+    });
     return dataPath === undefined ? { dir } : { dir, dataPath };
   }
 }

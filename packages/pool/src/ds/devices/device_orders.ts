@@ -1,20 +1,20 @@
-import { existsSync, statfsSync } from 'node:fs';
-
 import type { DeviceReport, LedState } from '@daos/bio';
+import type { DeviceSpace } from '@daos/bio/internal';
 import type { Uuid } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 
-import { PoolStorage } from '../shard/storage.js';
+import type { PoolOnDevices } from '../shard/storage.js';
 
 /** Names of operations of the system xstream: what administrators ask of an engine's devices. */
 export const DeviceOrder = {
   LIST: 'bio.deviceList',
   SET_FAULTY: 'bio.deviceSetFaulty',
+  POOLS: 'bio.devicePools',
   LED: 'bio.deviceLed',
 } as const;
 
-/** A device, and the folder that it is. */
-export interface DeviceListing extends DeviceReport {
+/** A device, and its path. */
+export interface DeviceListing extends DeviceReport, DeviceSpace {
   readonly folder: string;
   readonly led: LedState;
 }
@@ -41,22 +41,12 @@ export function dsDeviceLed(xs: Xstream, order: LedOrder): Promise<LedState> {
   return xs.onSystem(DeviceOrder.LED, order);
 }
 
-/** Size of the file system that a device's folder is on, in bytes; 0 for an unplugged device. */
-export function dsDeviceSpace({ folder }: DeviceListing): { readonly totalBytes: bigint; readonly availableBytes: bigint } {
-  if (folder === '') return { totalBytes: 0n, availableBytes: 0n };
-  const { blocks, bavail, bsize } = statfsSync(folder, { bigint: true });
-  return { totalBytes: blocks * bsize, availableBytes: bavail * bsize };
+/** Size of a block device, or of the file system of a directory, in bytes; 0 for an unplugged device. */
+export function dsDeviceSpace({ totalBytes, freeBytes }: DeviceListing): { readonly totalBytes: bigint; readonly availableBytes: bigint } {
+  return { totalBytes: BigInt(totalBytes), availableBytes: BigInt(freeBytes) };
 }
 
 /** Pools that keep data files on this engine's devices, with the targets that do. */
-export async function dsDevicePools(xs: Xstream): Promise<{ readonly pool: Uuid; readonly targets: readonly number[] }[]> {
-  const storage = new PoolStorage(xs.engine);
-  const targets = Array.from({ length: xs.engine.targetCount }, (_, target) => target);
-  const pools = await storage.list();
-  return pools
-    .map((pool) => {
-      const holds = (target: number): boolean => existsSync(storage.shard(pool, target).dataPath ?? '');
-      return { pool, targets: targets.filter(holds) };
-    })
-    .filter((found) => found.targets.length > 0);
+export function dsDevicePools(xs: Xstream): Promise<PoolOnDevices[]> {
+  return xs.onSystem(DeviceOrder.POOLS, undefined);
 }

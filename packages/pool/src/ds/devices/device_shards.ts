@@ -8,11 +8,12 @@ import { vosPoolHasLostData, vosPoolReset } from '@daos/vos';
 import { ChildOp, type ChildResumeArgs } from '../shard/child.js';
 import type { PoolSystem } from '../system.js';
 
-/** The pool shards of the targets that are bound to one device. Runs in the system xstream. */
+/** The pool shards of the targets that are, or are about to be, bound to one device. Runs in the system xstream. */
 export class DeviceShards {
   constructor(
     private readonly system: PoolSystem,
     readonly targets: readonly number[],
+    private readonly device: Uuid,
   ) {}
 
   /** The pools that have a shard whose data file is gone. A shard that cannot be examined does not count: it fails to open. */
@@ -20,7 +21,7 @@ export class DeviceShards {
     const lost: Uuid[] = [];
     for (const pool of await this.system.storage.list()) {
       const found = this.targets.map((target) => {
-        const { dir, dataPath } = this.system.storage.shard(pool, target);
+        const { dir, dataPath } = this.system.storage.shard(pool, target, this.device);
         return vosPoolHasLostData(dir, dataPath).catch(() => false);
       });
       if ((await Promise.all(found)).includes(true)) lost.push(pool);
@@ -38,7 +39,7 @@ export class DeviceShards {
     return this.whileOnEngine(pool, async () => {
       await this.suspend(pool);
       for (const target of this.targets) {
-        const { dir, dataPath } = this.system.storage.shard(pool, target);
+        const { dir, dataPath } = this.system.storage.shard(pool, target, this.device);
         if (dataPath !== undefined) await createDurably(dirname(dataPath));
         await vosPoolReset(dir, dataPath);
       }

@@ -1,35 +1,19 @@
-import { join } from 'node:path';
-
-import {
-  DeviceRole,
-  DeviceSet,
-  SMD_TARGETS_MAX,
-  SmdDb,
-  smdAssign,
-  smdDevGetById,
-  smdDevList,
-  type BioDevice,
-  type DeviceEvent,
-  type DeviceReport,
-  type LedState,
-} from '@daos/bio';
-import { DaosError, type Uuid } from '@daos/common';
+import { DeviceRole, DeviceSet, type BioDevice, type DeviceEvent, type DeviceReport, type LedState, type SmdDb } from '@daos/bio';
+import { DaosError, pause, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas, tlsKey, type Xstream } from '@daos/engine';
 import { Semaphore, getLogger } from '@daos/gurt';
 
 import { excludeOwnTargets } from '../membership/own_targets.js';
 import type { PoolSystem } from '../system.js';
-import { DeviceDirectories } from './device_directories.js';
+import type { DataDevice } from './data_device.js';
+import type { DataDevices } from './data_devices.js';
 import { DeviceOrder, type DeviceListing, type LedOrder } from './device_orders.js';
 import { DeviceShards } from './device_shards.js';
 import { DeviceOp, type DeviceAttach, type DeviceFailure, type DeviceMediaError, type DeviceStateChange } from './target_device.js';
 
-/** Store of devices in the engine's storage folder. */
-const SMD_FILE = 'smd.mdb';
 const SCAN_WAIT_MS = 1000;
+const SCAN_TIMEOUT_MS = 10_000;
 const ROLES = DeviceRole.DATA;
-const MISSING_REMEDY =
-  'mount it; if it is lost, empty scm_mount and the data directory, restart daos_server and run "dmg storage format --replace"';
 const log = getLogger('bio');
 
 export interface DeviceReplacement {
@@ -47,15 +31,12 @@ export interface ReplacedTargets {
 }
 
 /**
- * The devices of an engine, in its system xstream: which one holds the data files of which targets (SMD), and how they
- * are. All targets of an engine keep their data in one folder, which counts as one device, or as more when there are more
- * targets than one may have. Errors come from the targets; when there are too many the device becomes FAULTY, stays so
- * over restarts, updates and fetches that need it are refused, and its targets
- * leave their pools, until it is replaced.
+ * The states of an engine's devices, in its system xstream. Errors come from the targets. When there are too many the device becomes
+ * FAULTY, also across restarts: it refuses I/O, and its targets leave their pools until it is replaced.
  */
 export class EngineDevices {
   private readonly xs: Xstream;
-  private readonly directories = new DeviceDirectories();
+  private readonly devices: DataDevices;
   /** Scans and replacements run one at a time. */
   private readonly changes = new Semaphore(1);
   private smd: SmdDb | undefined;
@@ -64,7 +45,9 @@ export class EngineDevices {
   constructor(private readonly system: PoolSystem) {
     const { xs } = system;
     this.xs = xs;
+    this.devices = system.storage.devices;
     xs.operation(DeviceOrder.LIST, () => this.listings());
+    xs.operation(DeviceOrder.POOLS, () => system.storage.listData());
     xs.operation(DeviceOrder.SET_FAULTY, (uuid: Uuid) => this.opened().setFaulty(uuid));
     xs.operation(DeviceOrder.LED, (order: LedOrder) => this.switchLed(order));
     xs.operation(DeviceOp.MEDIA_ERROR, (error: DeviceMediaError) => this.mediaError(error));
@@ -72,38 +55,23 @@ export class EngineDevices {
     xs.operation(DeviceOp.FAULTY, ({ device, reason }: DeviceFailure) => this.device(device).declareFaulty(reason));
   }
 
-  /** Before pools are started. DER_NONEXIST when a device that targets are bound to is missing, unless it is faulty. */
+  /** Before pools are started. Throws as `DataDevices.open`. */
   async open(): Promise<void> {
-    const { storageDir, dataDir = storageDir, targetCount, autoFaulty: criteria } = this.xs.engine;
-    const smd = await SmdDb.open(join(storageDir, SMD_FILE));
+    const { devices } = this;
+    const { autoFaulty: criteria } = this.xs.engine;
+    const smd = (this.smd = await devices.open());
     try {
-      const expected = smdDevList(smd).find(({ state, targets }) => state !== 'FAULTY' && targets.includes(0));
-      // a label would turn the mount point of a missing disk into a new device
-      if (expected && !(await this.directories.isLabelled(dataDir))) throw new DaosError('NONEXIST', missingText(expected.uuid, dataDir));
-      for (const folder of deviceFolders(dataDir, targetCount)) await this.directories.add(folder);
-      const present = this.directories.present();
-      const faulty = smdDevList(smd).flatMap(({ uuid, state }) => (state === 'FAULTY' ? [uuid] : []));
-      const devices = [...new Set([...present, ...faulty])].map((uuid) => ({ uuid, roles: ROLES }));
-      smdAssign(smd, {
-        devices,
-        targets: targetCount,
-        sysTarget: false,
-        unplugged: (missing) => log.error(missingText(missing, dataDir)),
-      });
-      this.smd = smd;
       this.set = new DeviceSet({ smd, ...(criteria && { criteria }), listener: (event) => this.onEvent(event) });
-      for (const device of devices) this.set.found(device);
+      for (const { uuid } of [...devices.present, ...this.list()]) this.set.found({ uuid, roles: ROLES });
       for (const { uuid, state, targets } of this.list()) {
-        if (targets.length === 0) await this.directories.checkUnused(uuid);
-        else await this.attach(uuid);
+        if (targets.length > 0) await this.attach(uuid);
+        else if (devices.isFixed) await devices.checkUnused(uuid);
         if (state !== 'FAULTY') continue;
         const shards = this.shardsOf(uuid);
-        for (const pool of await shards.lostPools()) await shards.suspend(pool);
+        for (const pool of await (devices.isFixed ? shards.lostPools() : this.system.storage.list())) await shards.suspend(pool);
       }
     } catch (error) {
-      this.smd = undefined;
-      this.set = undefined;
-      await smd.close();
+      await this.close();
       throw error;
     }
   }
@@ -124,21 +92,35 @@ export class EngineDevices {
   replace({ oldDevice, newDevice, exclude }: DeviceReplacement): Promise<ReplacedTargets> {
     return this.changes.run(async () => {
       await this.rescan();
-      await this.checkReplacement(oldDevice, newDevice);
-      const shards = this.shardsOf(oldDevice);
+      const replacement = await this.checkReplacement(oldDevice, newDevice);
+      await replacement.claim();
+      const shards = new DeviceShards(this.system, this.devices.targetsOf(oldDevice), newDevice);
       const lost = await shards.lostPools();
       for (const pool of lost) shards.checkStarted(pool);
       for (const pool of lost) await exclude(pool, shards.targets);
       // until SMD changes the old device stays faulty, so an interrupted replacement can be repeated
       for (const pool of lost) await shards.reset(pool);
+      // pools may have been destroyed while it was faulty
+      if (!this.devices.isFixed) await this.system.storage.cleanData([replacement.directory]);
       this.rebind(oldDevice, newDevice);
       await this.attach(newDevice);
       const pools = this.system.poolIds();
       // a shard that cannot be opened does not keep the others closed
       const failed = (await Promise.allSettled(pools.map((pool) => shards.resume(pool)))).find((result) => result.status === 'rejected');
+      if (newDevice !== oldDevice) await this.devices.forget(oldDevice);
       if (failed) throw failed.reason;
       return { targets: shards.targets, pools };
     });
+  }
+
+  /** Whether a device has failed a read or a write since it was put into service. */
+  hasIoErrors(device: Uuid): boolean {
+    const { read = 0, write = 0 } = this.set?.get(device).errorCounts ?? {};
+    return read + write > 0;
+  }
+
+  declareFaulty(device: Uuid, reason: string): void {
+    this.set?.get(device).declareFaulty(reason);
   }
 
   list(): DeviceReport[] {
@@ -149,7 +131,7 @@ export class EngineDevices {
     const { smd } = this;
     this.smd = undefined;
     this.set = undefined;
-    await smd?.close();
+    await Promise.all([this.devices.close(), smd?.close()]);
   }
 
   private mediaError({ device, target, kind, detail }: DeviceMediaError): void {
@@ -166,10 +148,7 @@ export class EngineDevices {
   }
 
   private shardsOf(device: Uuid): DeviceShards {
-    if (!this.smd) throw new DaosError('SHUTDOWN', 'the devices of this engine are closed');
-    // an earlier start may have had more targets
-    const targets = smdDevGetById(this.smd, device).targets.filter((target) => target < this.xs.engine.targetCount);
-    return new DeviceShards(this.system, targets);
+    return new DeviceShards(this.system, this.devices.targetsOf(device), device);
   }
 
   private async attach(uuid: Uuid): Promise<void> {
@@ -179,31 +158,33 @@ export class EngineDevices {
   /** Finds out which faulty devices were removed, and what has taken their place. */
   private async rescan(): Promise<void> {
     if (!this.set) return;
-    await this.directories.rescan((uuid) => this.device(uuid).state === 'NORMAL');
-    const present = this.directories.present();
+    await this.devices.rescan();
+    const present = this.devices.present.map(({ uuid }) => uuid);
     for (const uuid of present) this.opened().found({ uuid, roles: ROLES });
     for (const { uuid } of this.list()) if (!present.includes(uuid)) this.opened().unplugged(uuid);
   }
 
-  private async checkReplacement(oldDevice: Uuid, newDevice: Uuid): Promise<void> {
+  private async checkReplacement(oldDevice: Uuid, newDevice: Uuid): Promise<DataDevice> {
     const { state } = this.device(oldDevice);
     if (state === 'NORMAL') {
       throw new DaosError('INVAL', `device ${oldDevice} is in service: run "dmg storage set nvme-faulty" before replacing it`);
     }
     if (state !== 'FAULTY') throw new DaosError('INVAL', `device ${oldDevice} is not in use: --old-uuid must name a faulty device`);
-    if (this.directories.directoryOf(newDevice) === undefined) {
-      const { storageDir, dataDir = storageDir } = this.xs.engine;
-      const remedy = `mount it at ${dataDir}, and take its UUID from "dmg storage query list-devices"`;
+    const found = this.devices.find(newDevice);
+    if (!found) {
+      const remedy = `mount it at ${this.devices.paths.join(' or ')}, and take its UUID from "dmg storage query list-devices"`;
       throw new DaosError('INVAL', `this engine has no device ${newDevice}: ${remedy}`);
     }
-    if (newDevice === oldDevice) return;
+    if (newDevice === oldDevice) return found;
     if (this.device(newDevice).state !== 'OUT') throw new DaosError('INVAL', `device ${newDevice} is in use: it cannot replace another`);
-    await this.directories.checkUnused(newDevice);
+    await this.devices.checkUnused(newDevice);
+    return found;
   }
 
   private rebind(oldDevice: Uuid, newDevice: Uuid): void {
     for (const state of ['TEARDOWN', 'OUT'] as const) this.device(oldDevice).moveTo(state, 'it is being replaced');
     this.opened().replace(oldDevice, newDevice).moveTo('NORMAL', 'its targets are bound to it');
+    if (this.smd) this.devices.bind(this.smd);
     raiseRas(this.xs, {
       id: RasId.DEVICE_REPLACE,
       type: RasType.INFO,
@@ -216,12 +197,18 @@ export class EngineDevices {
   /** A device that is neither in use nor present has been replaced, or removed before it was used. */
   private async listings(): Promise<DeviceListing[]> {
     // a replacement takes long, and so does a read from a failing disk: the last scan is then good enough
-    if (await this.changes.acquire(AbortSignal.timeout(SCAN_WAIT_MS))) await this.rescan().finally(() => this.changes.release());
-    return this.list().flatMap((report) => {
-      const folder = this.directories.directoryOf(report.uuid);
-      if (folder === undefined && report.targets.length === 0) return [];
-      return [{ ...report, folder: folder ?? '', led: folder === undefined ? 'NA' : this.device(report.uuid).led.state }];
-    });
+    const rescan = async (): Promise<void> => {
+      if (await this.changes.acquire(AbortSignal.timeout(SCAN_WAIT_MS))) await this.rescan().finally(() => this.changes.release());
+    };
+    await Promise.race([rescan(), pause(SCAN_TIMEOUT_MS, this.system.stopping.signal)]);
+    const listings: DeviceListing[] = [];
+    for (const report of this.list()) {
+      const found = this.devices.find(report.uuid);
+      if (!found && report.targets.length === 0) continue;
+      const space = (await found?.space().catch(() => undefined)) ?? { totalBytes: 0, freeBytes: 0 };
+      listings.push({ ...report, ...space, folder: found?.path ?? '', led: found ? this.device(report.uuid).led.state : 'NA' });
+    }
+    return listings;
   }
 
   private switchLed({ device, identifyMinutes, reset }: LedOrder): LedState {
@@ -245,6 +232,7 @@ export class EngineDevices {
     const { from, to, reason } = event;
     log.warn(`device ${device}: ${from} -> ${to}: ${reason}`);
     if (to !== 'FAULTY') return;
+    this.devices.noteFaulty(device);
     raiseRas(this.xs, {
       id: RasId.DEVICE_SET_FAULTY,
       type: RasType.INFO,
@@ -260,17 +248,24 @@ export class EngineDevices {
   private async takeOutOfService({ device, reason }: DeviceFailure): Promise<void> {
     const { targets } = this.shardsOf(device);
     await this.xs.onTargets<DeviceStateChange, void>(DeviceOp.STATE, { device, state: 'FAULTY', reason });
+    const complain = (what: string) => (error: unknown) => log.error(`cannot ${what} of faulty device ${device}: ${String(error)}`);
     // it takes as long as the leaders of the pools do
-    excludeOwnTargets(this.system, targets).catch((error: unknown) => {
-      log.error(`cannot exclude the targets of faulty device ${device}: ${String(error)}`);
-    });
+    excludeOwnTargets(this.system, targets).catch(complain('exclude the targets'));
+    if (!this.devices.isFixed) this.closeShards(device).catch(complain('close the shards'));
+  }
+
+  /** Lets the administrator remove a device, and pools start without it. Not under `changes`, because a stalled disk can block it. */
+  private async closeShards(device: Uuid): Promise<void> {
+    const pools = await this.system.storage.list();
+    if (!this.devices.isFaulty(device)) return;
+    await Promise.all([this.devices.find(device)?.release(), ...pools.map((pool) => this.shardsOf(device).suspend(pool))]);
   }
 }
 
 export const ENGINE_DEVICES = tlsKey<EngineDevices>('pool.devices');
 
 /**
- * Binds the targets of a faulty device to the one that is now in its directory, in the system xstream:
+ * Binds the targets of a faulty device to a new one, in the system xstream:
  * 1. Pools whose data files are gone exclude the targets. Any refusal ends the replacement before anything is discarded.
  * 2. The shards of those pools are replaced with empty ones. Shards that still have their data files are kept.
  * 3. SMD binds the targets to the new device, and they reopen their shards.
@@ -279,14 +274,4 @@ export const ENGINE_DEVICES = tlsKey<EngineDevices>('pool.devices');
  */
 export function dsDeviceReplace(xs: Xstream, replacement: DeviceReplacement): Promise<ReplacedTargets> {
   return xs.tls(ENGINE_DEVICES).replace(replacement);
-}
-
-function missingText(device: Uuid, dataDir: string): string {
-  return `device ${device} of this engine is missing from ${dataDir}: ${MISSING_REMEDY}`;
-}
-
-/** Folders that are the devices of an engine: each serves a limited number of targets. */
-export function deviceFolders(dataDir: string, targetCount: number): string[] {
-  const count = Math.ceil(targetCount / SMD_TARGETS_MAX);
-  return Array.from({ length: count }, (_, i) => (i === 0 ? dataDir : join(dataDir, `device-${i}`)));
 }

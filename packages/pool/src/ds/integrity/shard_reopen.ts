@@ -80,7 +80,7 @@ export class ShardReopener {
 
   private tell(pool: Uuid, what: string): void {
     const { target, engine } = this.xs;
-    const msg = `the shard of target ${target} in ${[engine.storageDir, engine.dataDir].filter(Boolean).join(' and ')} ${what}`;
+    const msg = `the shard of target ${target} in ${[engine.storageDir, engine.dataDir ?? (engine.dataTier && 'its data device')].filter(Boolean).join(' and ')} ${what}`;
     raiseRas(this.xs, { id: RasId.DEVICE_MEDIA_ERROR, type: RasType.INFO, severity: RasSeverity.ERROR, msg, poolUuid: pool });
   }
 }

@@ -33,7 +33,7 @@ export function serveOwnTargets(system: PoolSystem): void {
  * Takes targets whose storage serves nothing more out of all pools, so that others get their data from replicas. Where a pool would lose data by
  * that, it keeps them: the administrator decides.
  */
-export async function excludeOwnTargets(system: PoolSystem, targets: readonly number[]): Promise<void> {
+export async function excludeOwnTargets(system: PoolSystem, targets: readonly number[], pools = system.poolIds()): Promise<void> {
   const leave = async (pool: Uuid): Promise<void> => {
     try {
       const body = { targets: ownTargets(system, targets), force: false };
@@ -44,7 +44,7 @@ export async function excludeOwnTargets(system: PoolSystem, targets: readonly nu
       log.error(`pool ${pool} cannot exclude targets ${targets.join(',')} of this engine, whose storage has failed: ${error.message}`);
     }
   };
-  await Promise.all(system.poolIds().map(leave));
+  await Promise.all(pools.map(leave));
 }
 
 /** The engine does not wait for pools when it stops. */

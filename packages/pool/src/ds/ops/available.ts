@@ -25,7 +25,7 @@ export function serveAvailable(system: PoolSystem): void {
     });
     system.caller.handle(ofRank, async (request) => {
       checkServer(ofRank.name, request);
-      return { output: { bytes: (await system.queryShards(request.input.pool)).map(ofShard) } };
+      return { output: { bytes: (await system.queryShards(request.input.pool)).map((shard) => (shard ? ofShard(shard) : 0)) } };
     });
   }
 }

@@ -200,6 +200,7 @@ export class PoolChildren {
   /** Opens a pool's shard again, on the current device. It stays suspended if that fails. */
   async resume({ pool, places }: ChildResumeArgs): Promise<void> {
     await this.suspend(pool);
+    this.failing.delete(pool);
     await this.shard(pool).start(this.place(places));
   }
 

@@ -1,12 +1,16 @@
 import { existsSync } from 'node:fs';
-import { mkdir, open, readdir, rename, rm, statfs } from 'node:fs/promises';
+import { mkdir, open, readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import type { DeviceSpace } from '@daos/bio/internal';
 import { messageCodec, f, type MessageOf } from '@daos/cart';
 import { DaosError, diskError, isPoolDirectory, isUuid, type Uuid } from '@daos/common';
 import type { EngineInfo } from '@daos/engine';
 import { syncFolder } from '@daos/gurt';
 import { replaceReserved, reserveReplacement } from '@daos/native/internal';
+
+import { directorySpace } from '../devices/data_device.js';
+import { DataDevices } from '../devices/data_devices.js';
 
 /** Pools that are being made; a leftover is of a creation cut short. */
 const NEWBORNS = 'NEWBORNS';
@@ -17,6 +21,12 @@ const ZOMBIES = 'ZOMBIES';
 export interface ShardPlace {
   readonly dir: string;
   readonly dataPath: string | undefined;
+}
+
+/** The targets that have a data file of a pool. */
+export interface PoolOnDevices {
+  readonly pool: Uuid;
+  readonly targets: readonly number[];
 }
 
 /** What a rank keeps of its pool's map, so that it can serve and find the leader after a restart. */
@@ -37,7 +47,15 @@ export type PoolMapRecord = Omit<MessageOf<typeof mapFileFields>, 'magic' | 'lay
 
 /** Folders of pools on this engine. */
 export class PoolStorage {
-  constructor(private readonly engine: EngineInfo) {}
+  readonly devices: DataDevices;
+
+  constructor(private readonly engine: EngineInfo) {
+    this.devices = new DataDevices(engine);
+  }
+
+  get targets(): number[] {
+    return Array.from({ length: this.engine.targetCount }, (_, target) => target);
+  }
 
   dir(pool: Uuid): string {
     return join(this.engine.storageDir, pool);
@@ -47,8 +65,9 @@ export class PoolStorage {
     return join(this.dir(pool), 'rdb-pool');
   }
 
-  shard(pool: Uuid, target: number): ShardPlace {
-    return { dir: join(this.dir(pool), `vos-${target}`), dataPath: this.dataPath(pool, target) };
+  /** `device`: another one than the target is bound to. */
+  shard(pool: Uuid, target: number, device?: Uuid): ShardPlace {
+    return { dir: join(this.dir(pool), `vos-${target}`), dataPath: this.dataPath(pool, target, device) };
   }
 
   newbornShard(pool: Uuid, target: number): ShardPlace {
@@ -65,6 +84,12 @@ export class PoolStorage {
     return names.filter(isUuid);
   }
 
+  async listData(): Promise<PoolOnDevices[]> {
+    return (await this.list())
+      .map((pool) => ({ pool, targets: this.targets.filter((target) => existsSync(this.dataPath(pool, target) ?? '')) }))
+      .filter(({ targets }) => targets.length > 0);
+  }
+
   /** Removes what creations and destructions cut short have left. */
   async clean(): Promise<void> {
     // a killed process may have renamed a pool in or out without syncing: a power loss must not undo what is acted on now
@@ -73,10 +98,16 @@ export class PoolStorage {
       if (name === NEWBORNS || name.split('.')[0] === ZOMBIES)
         await rm(join(this.engine.storageDir, name), { recursive: true, force: true });
     }
-    const { dataDir } = this.engine;
-    if (dataDir === undefined) return;
-    for (const name of await readdir(dataDir).catch(emptyIfMissing)) {
-      if (!this.exists(name) && (await isPoolDirectory(join(dataDir, name)))) await this.removeData(name);
+    await this.cleanData();
+  }
+
+  /** Removes the data files of pools that are gone. */
+  async cleanData(directories = this.dataDirectories()): Promise<void> {
+    for (const directory of directories) {
+      for (const name of await readdir(directory).catch(emptyIfMissing)) {
+        const path = join(directory, name);
+        if (!this.exists(name) && (await isPoolDirectory(path))) await rm(path, { recursive: true, force: true });
+      }
     }
   }
 
@@ -84,14 +115,17 @@ export class PoolStorage {
   async begin(pool: Uuid, scmBytes: number, nvmeBytes: number): Promise<void> {
     await this.abandon(pool);
     await mkdir(this.newborn(pool), { recursive: true });
-    const { storageDir, dataDir } = this.engine;
-    if (dataDir === undefined) {
-      await checkFree(storageDir, scmBytes + nvmeBytes, pool);
-      return;
+    const { devices } = this;
+    const { storageDir, dataDir, dataTier, targetCount } = this.engine;
+    if (nvmeBytes > 0 || !devices.isFixed) devices.checkWorking(this.targets);
+    checkFree(storageDir, await directorySpace(storageDir), scmBytes + ((dataDir ?? dataTier) ? 0 : nvmeBytes), pool);
+    for (const directory of this.dataDirectories()) {
+      await mkdir(join(directory, pool), { recursive: true });
     }
-    await mkdir(join(dataDir, pool), { recursive: true });
-    await checkFree(storageDir, scmBytes, pool);
-    await checkFree(dataDir, nvmeBytes, pool);
+    for (const device of devices.inUse) {
+      const share = devices.isFixed ? 1 : devices.targetsOf(device.uuid).length / targetCount;
+      checkFree(device.path, await device.space(), Math.floor(nvmeBytes * share), pool);
+    }
   }
 
   /** Makes a built pool appear: from here on it survives a restart. */
@@ -155,20 +189,24 @@ export class PoolStorage {
     return join(this.engine.storageDir, NEWBORNS, pool);
   }
 
-  private dataPath(pool: Uuid, target: number): string | undefined {
-    const { dataDir } = this.engine;
-    return dataDir === undefined ? undefined : join(dataDir, pool, `vos-${target}.data`);
+  private dataPath(pool: Uuid, target: number, device = this.devices.deviceOf(target)): string | undefined {
+    const directory = this.devices.directoryOf(device);
+    return directory === undefined ? undefined : join(directory, pool, `vos-${target}.data`);
+  }
+
+  /** Without those of withdrawn targets, whose disks must not fail or block the others. */
+  private dataDirectories(): string[] {
+    const { devices } = this;
+    const serving = this.targets.filter((target) => !devices.isWithdrawn(target));
+    return [...new Set(serving.flatMap((target) => devices.directoryOf(devices.deviceOf(target)) ?? []))];
   }
 
   private async removeData(pool: Uuid): Promise<void> {
-    const { dataDir } = this.engine;
-    if (dataDir !== undefined) await rm(join(dataDir, pool), { recursive: true, force: true });
+    for (const directory of this.dataDirectories()) await rm(join(directory, pool), { recursive: true, force: true });
   }
 }
 
-async function checkFree(dir: string, neededBytes: number, pool: Uuid): Promise<void> {
-  const { bavail, bsize } = await statfs(dir);
-  const freeBytes = bavail * bsize;
+function checkFree(dir: string, { freeBytes }: DeviceSpace, neededBytes: number, pool: Uuid): void {
   if (neededBytes > freeBytes) {
     throw new DaosError('NOSPACE', `pool ${pool} needs ${neededBytes} bytes in ${dir}, ${freeBytes} are free`);
   }

@@ -1,6 +1,7 @@
 import { statSync } from 'node:fs';
 
 import type { BioDevice } from '@daos/bio';
+import { BlobStore } from '@daos/bio/internal';
 import { DaosError, hlcToUnixNs, isDaosError, type Epoch, type Hlc, type Uuid } from '@daos/common';
 import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
@@ -325,7 +326,7 @@ function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | '
 }
 
 function isOneFileSystem({ dir, dataPath }: ShardPlace): boolean {
-  return dataPath === undefined || statSync(dir).dev === statSync(dataPath).dev;
+  return dataPath === undefined || (statSync(dir).dev === statSync(dataPath).dev && !BlobStore.around(dataPath));
 }
 
 /** The tiers of a shard as clients can fill them: without the rebuild reserve. */

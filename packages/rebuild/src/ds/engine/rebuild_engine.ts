@@ -1,7 +1,7 @@
 import { ComponentFlag, ComponentStatus, DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 import { getLogger, systemClock, type Timer } from '@daos/gurt';
-import { dsPoolLookup, type ContainerAudit, type DsPool } from '@daos/pool/ds';
+import { POOL_SYSTEM, dsPoolLookup, type ContainerAudit, type DsPool } from '@daos/pool/ds';
 
 import { compareRuns, opOf, runText, type RunId } from '../run_id.js';
 import type { AuditArgs } from '../target/audit.js';
@@ -46,7 +46,7 @@ export class RebuildEngine {
         this.runs.set(pool, { id, isStarted: false, askedMs: systemClock.monotonicMs() });
         this.watch();
       }
-      await this.xs.onTargets<PrepareArgs, void>(RebuildTargetOp.PREPARE, { pool, version: id.version });
+      await this.xs.onTargets<PrepareArgs, void>(RebuildTargetOp.PREPARE, { pool, version: id.version }, this.targetsOf(pool));
       return this.xs.hlc.get();
     });
   }
@@ -57,7 +57,7 @@ export class RebuildEngine {
       const run = this.running(pool, id);
       if (run.isStarted) return;
       const map = this.mapOf(pool, id);
-      await this.xs.onTargets<StartArgs, void>(RebuildTargetOp.START, { pool, run: id, op: opOf(id), epoch, map });
+      await this.xs.onTargets<StartArgs, void>(RebuildTargetOp.START, { pool, run: id, op: opOf(id), epoch, map }, this.targetsOf(pool));
       run.isStarted = true;
       log.info(`pool ${pool}: ${runText(id)} started, covering data up to epoch ${epoch}`);
     });
@@ -66,13 +66,13 @@ export class RebuildEngine {
   /** See `TargetRun.seal`. DER_NONEXIST when the run was not started. */
   async seal(pool: Uuid, id: RunId, hasAllSources: boolean): Promise<void> {
     this.running(pool, id);
-    await this.xs.onTargets<SealArgs, void>(RebuildTargetOp.SEAL, { pool, run: id, hasAllSources });
+    await this.xs.onTargets<SealArgs, void>(RebuildTargetOp.SEAL, { pool, run: id, hasAllSources }, this.targetsOf(pool));
   }
 
   /** The sum of all targets. DER_NONEXIST when the run was not started. */
   async status(pool: Uuid, id: RunId): Promise<TargetProgress> {
     if (!this.running(pool, id).isStarted) throw new DaosError('NONEXIST', `${runText(id)} was not started on this rank`);
-    return sum(await this.xs.onTargets<Uuid, TargetProgress>(RebuildTargetOp.STATUS, pool));
+    return sum(await this.xs.onTargets<Uuid, TargetProgress>(RebuildTargetOp.STATUS, pool, this.targetsOf(pool)));
   }
 
   /** Resolves when nothing of the run, or of an older one, goes on. A newer one is left alone. */
@@ -118,6 +118,11 @@ export class RebuildEngine {
 
   close(): void {
     this.timer?.cancel();
+  }
+
+  /** A target whose device is replaced during a run has not begun it, and so makes the leader restart it. */
+  private targetsOf(pool: Uuid): number[] {
+    return this.xs.tls(POOL_SYSTEM).targetsOf(pool);
   }
 
   private running(pool: Uuid, id: RunId): Run {

@@ -1,0 +1,49 @@
+import { CLUSTER_BYTES } from '@daos/bio/internal';
+import { MgmtMethod } from '@daos/drpc';
+import { SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
+
+import type { EngineInstance } from './instance.js';
+import { folderCapacity, type TierCapacity } from './storage.js';
+
+/** A blob takes a block for its superblock, and whole clusters. */
+const BLOB_OVERHEAD_BYTES = BigInt(2 * CLUSTER_BYTES);
+
+export interface DeviceCapacity {
+  readonly uuid: string;
+  readonly path: string;
+  readonly targets: readonly number[];
+  readonly totalBytes: bigint;
+  readonly freeBytes: bigint;
+}
+
+/** The data devices that have targets. Unless the tier is one directory, only a running engine knows them. */
+export async function deviceCapacities(instance: EngineInstance): Promise<DeviceCapacity[]> {
+  const { data, targets } = instance.config;
+  const [path, ...others] = instance.storage.dataFolders;
+  if (data && path !== undefined && others.length === 0) {
+    return [{ uuid: instance.uuid ?? '', path, targets: [...Array(targets).keys()], ...(await folderCapacity(path, data.sizeBytes)) }];
+  }
+  if (!data || instance.state !== 'Ready') return [];
+  const { devices } = await instance.requireClient().call(MgmtMethod.SMD_LIST_DEVS, SmdDevReq, {}, SmdDevResp);
+  const isRaw = data.storageClass === 'kdev';
+  return devices
+    .filter(({ tgtIds, totalBytes }) => tgtIds.length > 0 && totalBytes > 0n)
+    .map(({ uuid, ctrlr, tgtIds, totalBytes, availBytes }) => ({
+      uuid,
+      path: ctrlr?.pciAddr ?? '',
+      targets: tgtIds,
+      totalBytes: isRaw ? totalBytes : least([totalBytes, data.sizeBytes]),
+      freeBytes: availBytes - (isRaw ? BigInt(tgtIds.length) * BLOB_OVERHEAD_BYTES : 0n),
+    }));
+}
+
+/** A pool has the same size on every target, so the device with the least space per target decides. */
+export function dataCapacity(devices: readonly DeviceCapacity[], targetCount: number): TierCapacity {
+  const forAll = (key: 'totalBytes' | 'freeBytes'): bigint =>
+    least(devices.map((device) => (device[key] * BigInt(targetCount)) / BigInt(device.targets.length)));
+  return { totalBytes: forAll('totalBytes'), freeBytes: forAll('freeBytes'), reserveBytes: 0n };
+}
+
+function least(values: readonly bigint[]): bigint {
+  return values.reduce((a, b) => (a < b ? a : b), values[0] ?? 0n);
+}

@@ -1,0 +1,187 @@
+import { existsSync } from 'node:fs';
+import { readdir, rm } from 'node:fs/promises';
+import { join } from 'node:path';
+
+import { DeviceRole, SMD_TARGETS_MAX, SmdDb, deviceFolderFormat, smdAssign, smdDevList, smdDevSetState, type SmdDevice } from '@daos/bio';
+import { BlobStore, smdRecover } from '@daos/bio/internal';
+import { DaosError, isDaosError, isUuid, type Uuid } from '@daos/common';
+import type { EngineInfo } from '@daos/engine';
+import { errorMessage, getLogger } from '@daos/gurt';
+
+import { blockSlot, directorySlot, type DataDevice, type DeviceSlot } from './data_device.js';
+
+const SMD_FILE = 'smd.mdb';
+const MISSING_REMEDY =
+  'mount it; if it is lost, empty scm_mount and the data directory, restart daos_server and run "dmg storage format --replace"';
+const log = getLogger('bio');
+
+/** Where the data files of an engine's targets are. SMD binds each target to a device, and labels tell which device is at which path. */
+export class DataDevices {
+  /** `bdev_list`, or the metadata tier if that holds the data too. */
+  readonly paths: readonly string[];
+  /** Whether all data files are in one directory that is known without `open`. */
+  readonly isFixed: boolean;
+  private readonly found = new Map<DeviceSlot, DataDevice | undefined>();
+  private bound: readonly SmdDevice[] = [];
+
+  constructor(private readonly engine: EngineInfo) {
+    const { storageDir, dataDir, dataTier } = engine;
+    this.paths = dataTier?.paths ?? [dataDir ?? storageDir];
+    this.isFixed = dataDir !== undefined || !dataTier;
+  }
+
+  /** Whether a device can fail without the others. */
+  get areSeveral(): boolean {
+    return !this.isFixed && this.bound.length > 1;
+  }
+
+  get present(): DataDevice[] {
+    return [...this.found.values()].filter((device) => device !== undefined);
+  }
+
+  /** Those of the data tier that have targets, one for each directory. */
+  get inUse(): DataDevice[] {
+    if (this.isFixed) return this.present.filter(({ path }) => path === this.engine.dataDir);
+    return this.present.filter(({ uuid }) => this.targetsOf(uuid).length > 0);
+  }
+
+  /**
+   * Finds and claims the devices, spreads new targets over them, and returns SMD, which the caller closes. A missing device becomes faulty
+   * if another one works. DER_NONEXIST otherwise.
+   */
+  async open(): Promise<SmdDb> {
+    const smd = await SmdDb.open(join(this.engine.storageDir, SMD_FILE));
+    try {
+      this.bind(smd);
+      await this.scan(smd);
+      if (!this.isFixed && this.bound.length === 0) await smdRecover(smd, this.present);
+      const uuids = new Set([...this.present, ...this.bound].map(({ uuid }) => uuid));
+      const devices = [...uuids].map((uuid) => ({ uuid, roles: DeviceRole.DATA }));
+      smdAssign(smd, { devices, targets: this.engine.targetCount, sysTarget: false });
+      this.bind(smd);
+      for (const device of this.inUse) if (!this.isFaulty(device.uuid)) await device.claim();
+      return smd;
+    } catch (error) {
+      await Promise.all([this.close(), smd.close()]);
+      throw error;
+    }
+  }
+
+  /** To be called after every change of SMD. */
+  bind(smd: SmdDb): void {
+    this.bound = smdDevList(smd).filter(({ targets }) => targets.length > 0);
+  }
+
+  /** Takes effect even if SMD could not store it. */
+  noteFaulty(device: Uuid): void {
+    this.bound = this.bound.map((row) => (row.uuid === device ? { ...row, state: 'FAULTY' } : row));
+  }
+
+  /** Looks again at every path that has no device in service. */
+  async rescan(): Promise<void> {
+    for (const [slot, device] of this.found) {
+      if (device && this.targetsOf(device.uuid).length > 0 && !this.isFaulty(device.uuid)) continue;
+      await device?.release();
+      const found = await slot.findOrOffer().catch(() => undefined);
+      this.found.set(slot, undefined);
+      if (found && !this.find(found.uuid)) this.found.set(slot, found);
+    }
+  }
+
+  async close(): Promise<void> {
+    await Promise.all(this.present.map((device) => device.release()));
+  }
+
+  find(device: Uuid | undefined): DataDevice | undefined {
+    return this.present.find(({ uuid }) => uuid === device);
+  }
+
+  deviceOf(target: number): Uuid | undefined {
+    return this.bound.find(({ targets }) => targets.includes(target))?.uuid;
+  }
+
+  /** An earlier start may have had more targets. */
+  targetsOf(device: Uuid): number[] {
+    return this.bound.find(({ uuid }) => uuid === device)?.targets.filter((target) => target < this.engine.targetCount) ?? [];
+  }
+
+  isFaulty(device: Uuid | undefined): boolean {
+    return this.bound.some(({ uuid, state }) => uuid === device && state === 'FAULTY');
+  }
+
+  /** Whether a target has closed its shards because of its device, while the engine has others. */
+  isWithdrawn(target: number): boolean {
+    return this.areSeveral && this.isFaulty(this.deviceOf(target));
+  }
+
+  /** DER_NVME_IO if the device of one of the targets is faulty. */
+  checkWorking(targets: readonly number[]): void {
+    const faulty = targets.map((target) => this.deviceOf(target)).find((device) => this.isFaulty(device));
+    if (faulty === undefined) return;
+    throw new DaosError('NVME_IO', `device ${faulty} of rank ${this.engine.rank} is faulty: replace it with "dmg storage replace nvme"`);
+  }
+
+  /** Undefined without a data tier. That of a missing device does not exist. */
+  directoryOf(device: Uuid | undefined): string | undefined {
+    return this.isFixed ? this.engine.dataDir : (this.find(device)?.directory ?? join(this.engine.storageDir, `missing-device-${device}`));
+  }
+
+  /** DER_INVAL for a new device with data of pools. It may be another engine's, and its files would be overwritten or deleted. */
+  async checkUnused(device: Uuid): Promise<void> {
+    const directory = this.find(device)?.directory;
+    const pool = directory !== undefined && existsSync(directory) ? (await readdir(directory)).find(isUuid) : undefined;
+    if (pool === undefined) return;
+    throw new DaosError(
+      'INVAL',
+      `new device ${device} in ${directory} holds data of pool ${pool}: mount an empty file system, or empty it`,
+    );
+  }
+
+  /** Deletes the blob maps of a device that has been replaced, if it has any. */
+  async forget(device: Uuid): Promise<void> {
+    await rm(BlobStore.of(this.engine.storageDir, device).directory, { recursive: true, force: true });
+  }
+
+  private slots(): DeviceSlot[] {
+    const { engine, paths } = this;
+    const { storageClass, otherPaths = [], isDirect = false } = engine.dataTier ?? {};
+    if (storageClass === 'kdev')
+      return [...paths, ...otherPaths].map((path) => blockSlot(path, engine, { isListed: paths.includes(path) }));
+    const directories = this.isFixed ? paths.flatMap((path) => deviceFolders(path, engine.targetCount)) : paths;
+    return directories.map((path) => directorySlot(path, isDirect));
+  }
+
+  private async scan(smd: SmdDb): Promise<void> {
+    const expected = this.bound.filter(({ state }) => state !== 'FAULTY');
+    const isFirst = this.bound.length === 0;
+    const failures: unknown[] = [];
+    for (const slot of this.slots()) {
+      // a label would turn the mount point of a missing disk into a new device
+      const mayLabel = this.isFixed ? this.present.length > 0 || !expected.some(({ targets }) => targets.includes(0)) : isFirst;
+      if (mayLabel && this.engine.dataTier?.storageClass !== 'kdev') await deviceFolderFormat(slot.path);
+      const device = await slot.find().catch((error: unknown) => {
+        if (this.paths.includes(slot.path)) failures.push(error);
+        return undefined;
+      });
+      const twin = this.find(device?.uuid);
+      if (twin) throw new DaosError('INVAL', `${twin.path} and ${slot.path} are both device ${twin.uuid}: remove one from bdev_list`);
+      this.found.set(slot, device);
+    }
+    if (isFirst && this.present.length < this.paths.length) throw failures[0];
+    const missing = expected.filter(({ uuid }) => !this.find(uuid));
+    for (const { uuid } of missing) {
+      const text = `device ${uuid} of this engine is missing from ${this.paths.join(', ')}`;
+      if (this.isFixed || missing.length === expected.length) {
+        throw failures.find((error) => !isDaosError(error, 'NONEXIST')) ?? new DaosError('NONEXIST', `${text}: ${MISSING_REMEDY}`);
+      }
+      log.error([`${text}, and is faulty from now on`, ...failures.map(errorMessage)].join('; '));
+      smdDevSetState(smd, uuid, 'FAULTY');
+    }
+  }
+}
+
+/** A data tier of one directory counts as several devices when it has more targets than one may have. */
+export function deviceFolders(dataDir: string, targetCount: number): string[] {
+  const count = Math.ceil(targetCount / SMD_TARGETS_MAX);
+  return Array.from({ length: count }, (_, i) => (i === 0 ? dataDir : join(dataDir, `device-${i}`)));
+}
