@@ -89,6 +89,15 @@ describe('server configuration', () => {
     await storage.checkFormattable();
   });
 
+  it.each([
+    ['class: kdev, bdev_list: [/x/a], bdev_size: 1', /uses whole devices/],
+    ['class: kdev, bdev_list: [/x/a], bdev_direct_io: false', /always uses direct I\/O/],
+    ['class: file, bdev_list: [/x/a, /x/a/], bdev_size: 1', /duplicate device/],
+    ['class: file, bdev_list: [/x/a, /x/a/b], bdev_size: 1', /\/x\/a\/b is inside another entry/],
+  ])('refuses the data tier {%s}', (tier, text) => {
+    expect(faultOf(file({}, engine({}, ` [{class: file, scm_mount: /x/scm}, {${tier}}]`))).description).toMatch(text);
+  });
+
   it('completes a minimal file', () => {
     const config = load(file());
     expect(config).toMatchObject({

@@ -87,6 +87,7 @@ const TESTS: SettingsAudit['tests'] = {
   'engines[].storage[].scm_size': CAPACITY,
   'engines[].storage[].bdev_list': CAPACITY,
   'engines[].storage[].bdev_size': CAPACITY,
+  'engines[].storage[].bdev_direct_io': 'tests: spreads the targets, and uses direct I/O',
   'engines[].storage[].bdev_roles': REFUSED,
 };
 

@@ -180,6 +180,18 @@ const valueOf = (key: string) => Buffer.alloc(300_001, key);
     expect([await states(), await temp.pidOfRank(RANK)]).toEqual([['0,2 NORMAL', '1 NORMAL'], pid]);
   });
 
+  if (!isRaw) {
+    it('loses only the target of a device that stalls', async () => {
+      const place = realpathSync((await users.devices(RANK))[1]!.path);
+      await underLoad(async () => {
+        execFileSync('fsfreeze', ['--freeze', place]);
+        await users.rebuilt(1).finally(() => execFileSync('fsfreeze', ['--unfreeze', place]));
+        expect(await states()).toEqual(['0,2 NORMAL', '1 EVICTED']);
+        await replace('EVICTED');
+      });
+    });
+  }
+
   it('starts without a missing device, and takes it back', async () => {
     const { path } = (await users.devices(RANK))[0]!;
     await restart(() => renameSync(path, `${path}.away`));

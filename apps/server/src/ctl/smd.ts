@@ -85,7 +85,7 @@ export function nvmeAddDevice({ harness }: ServerContext, { engineIndex }: NvmeA
 }
 
 function noSsds(doing: string): Error {
-  return new Error(`${doing}: this server stores data in directories and does not manage SSDs`);
+  return new Error(`${doing}: this server stores data in directories or block devices, and does not manage SSDs`);
 }
 
 interface FoundDevice extends RunningEngine {

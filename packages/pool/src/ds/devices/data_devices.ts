@@ -32,7 +32,9 @@ export class DataDevices {
 
   /** Whether a device can fail without the others. */
   get areSeveral(): boolean {
-    return !this.isFixed && this.bound.length > 1;
+    const { targetCount } = this.engine;
+    const used = this.bound.filter(({ targets }) => targets.some((target) => target < targetCount));
+    return used.length > (this.isFixed ? Math.ceil(targetCount / SMD_TARGETS_MAX) : 1);
   }
 
   get present(): DataDevice[] {
@@ -111,7 +113,7 @@ export class DataDevices {
 
   /** Whether a target has closed its shards because of its device, while the engine has others. */
   isWithdrawn(target: number): boolean {
-    return this.areSeveral && this.isFaulty(this.deviceOf(target));
+    return this.isFaulty(this.deviceOf(target)) && this.areSeveral;
   }
 
   /** DER_NVME_IO if the device of one of the targets is faulty. */
@@ -147,6 +149,9 @@ export class DataDevices {
     const { storageClass, otherPaths = [], isDirect = false } = engine.dataTier ?? {};
     if (storageClass === 'kdev')
       return [...paths, ...otherPaths].map((path) => blockSlot(path, engine, { isListed: paths.includes(path) }));
+    const split = this.isFixed ? undefined : paths.find((path) => deviceFolders(path, engine.targetCount).slice(1).some(existsSync));
+    if (split !== undefined)
+      throw new DaosError('INVAL', `${split} serves more than ${SMD_TARGETS_MAX} targets: it must stay alone in bdev_list`);
     const directories = this.isFixed ? paths.flatMap((path) => deviceFolders(path, engine.targetCount)) : paths;
     return directories.map((path) => directorySlot(path, isDirect));
   }
