@@ -26,6 +26,8 @@ const CONSTANTS = [
   ['Write-ahead log', 'packages/vos', 'umem/log/log_record', 'VERSION_MIN', 'VERSION'],
   ['POSIX layout', 'packages/dfs', 'layout', 'LAYOUT_VERSION'],
   ['Archive', 'packages/archive', 'format/format', 'VERSIONS'],
+  ['Messages over libfabric', 'packages/cart', 'provider/libfabric/message', 'VERSION'],
+  ['Block device', 'packages/bio', 'kdev/record', 'VERSION'],
 ] as const;
 
 const read = (path: string) => readFileSync(join(WORKSPACE, path), 'utf8');

@@ -3,7 +3,7 @@ import { crc32c } from '@daos/native';
 
 /** A record is a magic of 8 bytes, three little-endian u32 (version, length of the body, its CRC-32C), and a body of JSON. */
 const HEADER_BYTES = 20;
-const VERSION = 1;
+export const VERSION = 1;
 
 export function recordEncode(magic: string, fields: object): Buffer {
   const body = Buffer.from(JSON.stringify(fields));

@@ -14,7 +14,7 @@ export const HEADER_BYTES = 8 + REMOTE_KEY_BYTES;
 export const MESSAGE_BYTES = 32 * 1024;
 /** A message that is not empty takes a credit, which returns when the receiver has consumed it. This bounds a paused receiver's memory. */
 export const CREDITS = 64;
-const VERSION = 1;
+export const VERSION = 1;
 const PING = 1;
 
 export interface MessageHeader {
