@@ -10,8 +10,8 @@ const CLIENT_VARIABLE = /^(CRT_TIMEOUT|CRT_CREDIT_EP_CTX|D_QUOTA_(RPCS|BULKS)|D_
 /** Keys that stand in an engine's section, or at the top for all engines. */
 const FABRIC: NoEffectKeys = {
   provider: { reason: 'ofi+tcp is used instead of ofi+sockets', when: (name) => String(name).startsWith('ofi+sockets') },
-  disable_srx: { reason: 'the fabric is plain TCP, without shared receive contexts' },
-  fabric_auth_key: { reason: 'the fabric is plain TCP; transport_config.secure_fabric authenticates its connections' },
+  disable_srx: { reason: 'no provider uses shared receive contexts' },
+  fabric_auth_key: { reason: 'no provider uses it; transport_config.secure_fabric authenticates the connections of ofi+tcp' },
   secondary_provider_endpoints: { reason: 'there are no secondary providers' },
   bypass_health_chk: { reason: 'engines do not poll the health of devices' },
 };
