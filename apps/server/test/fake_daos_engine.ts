@@ -22,6 +22,7 @@ import {
   PoolGetPropResp,
   PoolQueryReq,
   PoolQueryResp,
+  PoolQueryTargetResp,
   PoolReintReq,
   PoolSelfHealEvalReq,
   PoolSetPropReq,
@@ -139,6 +140,8 @@ function pool(method: number, body: Uint8Array): Uint8Array {
       rmSync(join(poolsDir, PoolDestroyReq.decode(body).id), { force: true });
       return reply(PoolDestroyResp, {});
     }
+    case MgmtMethod.POOL_QUERY_TARGETS:
+      return reply(PoolQueryTargetResp, {});
     case MgmtMethod.POOL_QUERY: {
       const request = PoolQueryReq.decode(body);
       trace(`POOL_QUERY mask ${request.queryMask}`);

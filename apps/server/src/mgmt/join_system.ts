@@ -19,6 +19,7 @@ import { FAULT_CHECKER_ENABLED, FAULT_CHECKER_NOT_ENABLED, faultDataPlaneNotStar
 import { findTwin, joinAddress } from '../system/join.js';
 import type { PoolRecord } from '../system/pool_record.js';
 import { refuseCopiedStorage } from './copied_storage.js';
+import { servingInPart } from './pools/ranks_in_use.js';
 
 /** Less than a joining server waits for one answer. */
 const POOL_QUERY_TIMEOUT_MS = 8_000;
@@ -58,7 +59,9 @@ async function refuseEnabledRank(context: ServerContext, request: JoinReq, peer:
 /** A pool that cannot tell now (its leader may have died with the rank) has the engine ask again: fault 611. */
 async function isEnabled(context: ServerContext, pool: PoolRecord, rank: number): Promise<boolean> {
   try {
-    return (await enabledRanks(context, pool)).has(rank);
+    const { enabledRanks, disabledRanks } = await queryRanks(context, pool);
+    if (RankSet.parse(enabledRanks).has(rank)) return true;
+    return RankSet.parse(disabledRanks).has(rank) && (await servingInPart(context, pool, [rank])).length > 0;
   } catch (error) {
     const why = errorMessage(error);
     context.log.notice(
@@ -69,14 +72,13 @@ async function isEnabled(context: ServerContext, pool: PoolRecord, rank: number)
   }
 }
 
-async function enabledRanks({ harness, config }: ServerContext, pool: PoolRecord): Promise<RankSet> {
+async function queryRanks({ harness, config }: ServerContext, pool: PoolRecord): Promise<PoolQueryResp> {
   const request = PoolQueryReq.fromPartial({
     sys: config.systemName,
     id: pool.uuid,
     svcRanks: [...pool.replicas],
-    queryMask: POOL_QUERY_BITS.enabled_engines,
+    queryMask: POOL_QUERY_BITS.enabled_engines | POOL_QUERY_BITS.disabled_engines,
   });
   const engine = await harness.readyClient();
-  const response = await engine.call(MgmtMethod.POOL_QUERY, PoolQueryReq, request, PoolQueryResp, { timeoutMs: POOL_QUERY_TIMEOUT_MS });
-  return RankSet.parse(response.enabledRanks);
+  return engine.call(MgmtMethod.POOL_QUERY, PoolQueryReq, request, PoolQueryResp, { timeoutMs: POOL_QUERY_TIMEOUT_MS });
 }

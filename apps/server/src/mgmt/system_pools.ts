@@ -21,14 +21,17 @@ import { namedMembers } from '../system/selection.js';
 import { forwardToPool } from './pools/forward.js';
 import type { PoolLocks } from './pools/locks.js';
 import type { PoolRankHandlers } from './pools/ranks.js';
+import { servingInPart } from './pools/ranks_in_use.js';
 
 /** Drains ranks in every pool that uses them, or takes them back in every pool that has them disabled. */
 export function drainSystem(context: ServerContext, ranks: PoolRankHandlers): UnaryHandler<SystemDrainReq, SystemDrainResp> {
   const query = forwardToPool(context, MgmtMethod.POOL_QUERY, PoolQueryReq, PoolQueryResp);
   const concerned = async (pool: PoolRecord, wanted: RankSet, reint: boolean, call: CallContext): Promise<number[]> => {
-    const queryMask = reint ? POOL_QUERY_BITS.disabled_engines : POOL_QUERY_BITS.enabled_engines;
+    const queryMask = POOL_QUERY_BITS.disabled_engines | POOL_QUERY_BITS.enabled_engines;
     const found = await query(PoolQueryReq.fromPartial({ id: pool.uuid, queryMask }), call);
-    return RankSet.parse(reint ? found.disabledRanks : found.enabledRanks).ranks.filter((rank) => wanted.has(rank));
+    const named = (text: string): number[] => RankSet.parse(text).ranks.filter((rank) => wanted.has(rank));
+    const disabled = named(found.disabledRanks);
+    return reint ? disabled : [...named(found.enabledRanks), ...(await servingInPart(context, pool, disabled))];
   };
   const changeOne = (pool: PoolRecord, rank: number, reint: boolean, call: CallContext): Promise<unknown> =>
     reint

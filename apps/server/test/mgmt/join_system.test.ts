@@ -1,5 +1,6 @@
 import { DaosError } from '@daos/common';
 import { NotLeaderError } from '@daos/control';
+import { PoolQueryTargetInfo_TargetState as TargetState } from '@daos/proto/mgmt/pool';
 import { JoinReq } from '@daos/proto/mgmt/svc';
 import type { RASEvent } from '@daos/proto/shared/event';
 
@@ -53,8 +54,14 @@ describe('an engine that replaces another', () => {
   const join = (given: ReturnType<typeof context>) => joinSystem(given as unknown as ServerContext, request, twin.address);
 
   it('joins when no pool counts on the rank', async () => {
-    const given = context(() => Promise.resolve({ enabledRanks: '0' }));
+    const given = context(() => Promise.resolve({ enabledRanks: '0', disabledRanks: '1', infos: [{ state: TargetState.DOWN }] }));
     expect(await join(given)).toBe(given.joined);
+  });
+
+  it('is refused while a pool counts on a part of its targets', async () => {
+    const infos = [{ state: TargetState.DOWN_OUT }, { state: TargetState.UP_IN }];
+    const given = context(() => Promise.resolve({ enabledRanks: '0', disabledRanks: '1', infos }));
+    await expect(join({ ...given, events: { publish: () => undefined as never } })).rejects.toThrow(/code = 622/);
   });
 
   it('asks again while a pool cannot tell', async () => {

@@ -156,6 +156,12 @@ export class PoolMap {
     return [...this.rankDomains.values()].filter(enabled).map((domain) => domain.id);
   }
 
+  /** Ranks of which any target serves, in map order: one with a faulty device is disabled, but still reads and writes. */
+  servingRanks(): number[] {
+    const serving = ComponentStatus.UP | ComponentStatus.UPIN | ComponentStatus.DRAIN;
+    return [...new Set(this.targetsByStatus(serving).map(({ rank }) => rank))];
+  }
+
   disabledRanks(): number[] {
     const enabled = new Set(this.enabledRanks());
     return this.ranks().filter((rank) => !enabled.has(rank));

@@ -357,7 +357,7 @@ export class ContService implements PoolServiceExtension {
 
   /** Ranks that serve the pool. */
   ranks(): number[] {
-    return this.pool.map.enabledRanks();
+    return this.pool.map.servingRanks();
   }
 
   /**

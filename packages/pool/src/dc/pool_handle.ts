@@ -228,7 +228,7 @@ export class PoolHandle implements DcPool {
   }
 
   private async fetchMapFromRanks({ timeoutMs = Infinity, signal }: DcOptions): Promise<void> {
-    const ranks = this.current.enabledRanks();
+    const ranks = this.current.servingRanks();
     const start = this.mapSource % ranks.length;
     const left = [...ranks.slice(start), ...ranks.slice(0, start)];
     const next = (): number | undefined => {

@@ -24,16 +24,32 @@ export async function ranksInUse(context: ServerContext, pool: PoolRecord): Prom
   return members.map(({ rank }) => rank).filter((rank) => !out.includes(rank));
 }
 
-async function ranksOut({ harness, config }: ServerContext, { uuid, replicas }: PoolRecord): Promise<number[]> {
-  const engine = await harness.waitReadyClient();
-  const pool = { sys: config.systemName, id: uuid, svcRanks: [...replicas] };
-  const query = { ...pool, queryMask: POOL_QUERY_BITS.disabled_engines };
+async function ranksOut(context: ServerContext, pool: PoolRecord): Promise<number[]> {
+  const engine = await context.harness.waitReadyClient();
+  const query = { ...requestFor(context, pool), queryMask: POOL_QUERY_BITS.disabled_engines };
   const { disabledRanks } = await engine.call(MgmtMethod.POOL_QUERY, PoolQueryReq, query, PoolQueryResp, LIMITS);
-  const out: number[] = [];
-  // One excluded target is enough to list a rank as disabled.
-  for (const rank of RankSet.parse(disabledRanks)) {
-    const { infos } = await engine.call(MgmtMethod.POOL_QUERY_TARGETS, PoolQueryTargetReq, { ...pool, rank }, PoolQueryTargetResp, LIMITS);
-    if (!infos.some(({ state }) => [TargetState.UP, TargetState.UP_IN, TargetState.DRAIN].includes(state))) out.push(rank);
+  const disabled = RankSet.parse(disabledRanks).ranks;
+  const serving = await servingInPart(context, pool, disabled);
+  return disabled.filter((rank) => !serving.includes(rank));
+}
+
+/** Those of a pool's disabled ranks that still have targets in it: one excluded target is enough to list a rank as disabled. */
+export async function servingInPart(context: ServerContext, pool: PoolRecord, disabled: readonly number[]): Promise<number[]> {
+  const serving: number[] = [];
+  for (const rank of disabled) {
+    const engine = await context.harness.readyClient();
+    const { infos } = await engine.call(
+      MgmtMethod.POOL_QUERY_TARGETS,
+      PoolQueryTargetReq,
+      { ...requestFor(context, pool), rank },
+      PoolQueryTargetResp,
+      LIMITS,
+    );
+    if (infos.some(({ state }) => [TargetState.UP, TargetState.UP_IN, TargetState.DRAIN].includes(state))) serving.push(rank);
   }
-  return out;
+  return serving;
+}
+
+function requestFor({ config }: ServerContext, { uuid, replicas }: PoolRecord): { sys: string; id: string; svcRanks: number[] } {
+  return { sys: config.systemName, id: uuid, svcRanks: [...replicas] };
 }

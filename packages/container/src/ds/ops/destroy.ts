@@ -34,7 +34,7 @@ export function contDestroy(service: ContService, op: OpId, params: DestroyParam
         await mark(service, tx, container, params.force);
       }
       failPoint(FailId.CONT_DESTROY_FAIL_CORPC, 'TIMEDOUT', `removing container ${container} from the targets`);
-      const away = await service.host.destroy(service.ranks(), service.pool.uuid, container);
+      const away = await service.host.destroy(service.pool.map.enabledRanks(), service.pool.uuid, container);
       await service.leftovers.add(tx, container, [...away, ...service.pool.map.disabledRanks()]);
       failPoint(FailId.CONT_DESTROY_FAIL_POST, 'NOMEM', `removing the metadata of container ${container}`);
       removeMetadata(service, tx, container);

@@ -26,7 +26,7 @@ const STEADY_MS = 4000;
 const COMPLAINT_MS = 60_000;
 /** A fault gets a second event only if it had been gone for this long. */
 const CLEARED_MS = 10_000;
-const { UP, UPIN, DRAIN } = ComponentStatus;
+const { UP, DRAIN } = ComponentStatus;
 const log = getLogger('pool');
 
 /** Acts on the renewals and reports that the leader of a pool receives: excludes ranks that hold up I/O, and names what is wrong. */
@@ -104,7 +104,7 @@ export class FailureWatch {
     const { name, holdMs } = await service.readCommitted((tx) => ({ name: poolLabel(tx) ?? service.uuid, holdMs: rebuildHoldMs(tx) }));
     const nowMs = this.watch.clock.monotonicMs();
     const leader = service.host.rank;
-    const ranks = [...new Set(service.map.targetsByStatus(UP | UPIN | DRAIN).map(({ rank }) => rank))];
+    const ranks = service.map.servingRanks();
     const { enteredMs } = this;
     this.enteredMs = new Map(ranks.map((rank) => [rank, enteredMs ? (enteredMs.get(rank) ?? nowMs) : -Infinity]));
     const silences = this.silences.review(ranks);

@@ -137,10 +137,22 @@ function excludedRanks(facts: HealthFacts): PoolProblem[] {
   if (!isDegraded(facts) && !containers.some(({ unclean }) => unclean)) return [];
   const out = map.targetsByStatus(ComponentStatus.DOWN | ComponentStatus.DOWNOUT).filter(({ rank }) => !retiredRanks.includes(rank));
   const ranks = [...new Set(out.map(({ rank }) => rank))].filter((rank) => !returns.some((entry) => entry.rank === rank));
-  return ranks.map((rank) => ({
-    text: `rank ${rank} is excluded until an administrator reintegrates it${isAlive(rank) ? '' : ', and is not running'}`,
-    command: isAlive(rank) ? reintegrate(rank, name) : `dmg system start --ranks=${rank}`,
-  }));
+  const serving = map.servingRanks();
+  const inPart = (rank: number): PoolProblem => {
+    const targets = out.flatMap((target) => (target.rank === rank ? target.index : [])).join();
+    return {
+      text: `rank ${rank} has excluded targets (${targets}): replace their device if it is faulty, or else reintegrate them`,
+      command: `dmg storage query list-devices --rank=${rank}`,
+    };
+  };
+  return ranks.map((rank) =>
+    serving.includes(rank) && isAlive(rank)
+      ? inPart(rank)
+      : {
+          text: `rank ${rank} is excluded until an administrator reintegrates it${isAlive(rank) ? '' : ', and is not running'}`,
+          command: isAlive(rank) ? reintegrate(rank, name) : `dmg system start --ranks=${rank}`,
+        },
+  );
 }
 
 function uncleanContainers({ containers, map, returns, name }: HealthFacts): PoolProblem[] {

@@ -172,7 +172,7 @@ export class PoolLease {
     const { rank: self } = this.system.xs.engine;
     const own = this.replicas().map(({ rank }) => rank);
     const replicas = record?.svcRanks ?? own;
-    const other = replicas.every((rank) => rank === self) ? map?.enabledRanks().find((rank) => rank !== self) : undefined;
+    const other = replicas.every((rank) => rank === self) ? map?.servingRanks().find((rank) => rank !== self) : undefined;
     return { replicas, witnesses: other === undefined ? own : [...own, other] };
   }
 

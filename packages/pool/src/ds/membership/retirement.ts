@@ -64,7 +64,7 @@ function record(service: PoolService, ranks: readonly number[], isDryRun: boolea
       name: poolLabel(tx) ?? service.uuid,
       map,
       serviceRanks: service.serviceRanks(),
-      deadRanks: map.enabledRanks().filter((rank) => !service.host.isMember(rank)),
+      deadRanks: map.servingRanks().filter((rank) => !service.host.isMember(rank)),
       containers: service.containerStates(tx),
     };
     const [obstacle = ''] = leaving.flatMap((rank) => retirementObstacle(facts, rank) ?? []);

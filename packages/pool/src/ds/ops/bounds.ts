@@ -35,7 +35,7 @@ export async function poolEnableBounds({ caller }: PoolSystem, service: PoolServ
       throw isDaosError(error, 'UNREG') ? new DaosError('NOTSUPPORTED', `rank ${rank} runs an older release: upgrade its server`) : error;
     }
   };
-  await Promise.all(service.map.enabledRanks().map(probe));
+  await Promise.all(service.map.servingRanks().map(probe));
   await store(service, BoundsState.ON);
 }
 

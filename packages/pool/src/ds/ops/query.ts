@@ -41,7 +41,7 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
     serviceRanks: service.serviceRanks(),
     enabledRanks: bits & PoolQueryBit.ENGINES_ENABLED ? map.enabledRanks() : [],
     disabledRanks: bits & PoolQueryBit.ENGINES_DISABLED ? facts.disabledRanks : [],
-    deadRanks: map.enabledRanks().filter((rank) => !service.host.isMember(rank) || space.deadRanks.includes(rank)),
+    deadRanks: map.servingRanks().filter((rank) => !service.host.isMember(rank) || space.deadRanks.includes(rank)),
     tiers: bits & PoolQueryBit.SPACE ? aggregateSpace(space.targets) : [],
     rebuild: service.rebuild?.status ?? POOL_REBUILD_NONE,
   };
@@ -82,11 +82,15 @@ async function spaceOfRank(service: PoolService, rank: number): Promise<TargetSp
 
 async function querySpace(service: PoolService): Promise<{ targets: TargetSpace[]; deadRanks: number[] }> {
   failPoint(FailId.POOL_QUERY_FAIL_CORPC, 'TIMEDOUT', `querying the ranks of pool ${service.uuid}`);
-  const ranks = service.map.enabledRanks().filter((rank) => service.host.isMember(rank));
+  const ranks = service.map.servingRanks().filter((rank) => service.host.isMember(rank));
   const answers = await Promise.allSettled(ranks.map((rank) => service.host.queryRank(service.uuid, rank)));
   const deadRanks: number[] = [];
   const targets = answers.flatMap((answer, i) => {
-    if (answer.status === 'fulfilled') return answer.value;
+    const serves = ({ target }: TargetSpace): boolean => {
+      const found = service.map.targetOf(ranks[i] ?? 0, target);
+      return found !== undefined && !isDisabled(found);
+    };
+    if (answer.status === 'fulfilled') return answer.value.filter(serves);
     log.warn(`pool ${service.uuid}: cannot query the space of rank ${ranks[i]}: ${String(answer.reason)}`);
     deadRanks.push(ranks[i] ?? 0);
     return [];

@@ -21,7 +21,7 @@ export function canMove(map: PoolMap): boolean {
 
 /** Ranks that hold data, or are being filled: each takes part in every run. */
 export function takingPart(map: PoolMap): number[] {
-  return [...new Set(map.targetsByStatus(UP | UPIN | DRAIN).map(({ rank }) => rank))].sort((a, b) => a - b);
+  return map.servingRanks().sort((a, b) => a - b);
 }
 
 /** What has to be deleted before data moves: with a change under way, half copies too. */
