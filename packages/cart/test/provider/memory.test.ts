@@ -73,6 +73,7 @@ describeProviders('memory of a transfer', (where) => {
 
   it('is not written by a client that continues after its timeout, while another request has the memory', async () => {
     let hasTimedOut = false;
+    const ended = once(peer, 'message');
     server.handle(ECHO, async (request) => {
       if (request.input.text === 'peer') {
         await Promise.resolve(request.data(() => peer.kill('SIGSTOP'))).catch(() => (hasTimedOut = true));
@@ -80,7 +81,7 @@ describeProviders('memory of a transfer', (where) => {
       }
       const data = await request.data();
       peer.kill('SIGCONT');
-      await once(peer, 'message');
+      await ended;
       await setTimeout(200);
       return { output: { text: String(isFilled(data, 2)), dataLength: 0 } };
     });
