@@ -190,7 +190,7 @@ describe('options of daos_engine', () => {
       port: 31416,
       systemName: 'daos_server',
       socketDir: dir,
-      dataDir: '/data/0',
+      dataTier: { storageClass: 'file', paths: ['/data/0'] },
     });
     expect(engineOptions([...ARGS, '-m', 'obj,pool'], env).modules.map((m) => m.exportName)).toEqual(['poolModule', 'objModule']);
     expect(engineOptions(['-c', '3'], { D_INTERFACE: 'lo', D_PORT: '' })).toMatchObject({ targetCount: 3, host: '127.0.0.1', port: 31416 });

@@ -52,7 +52,7 @@ beforeEach(async () => {
       voterAddresses: [hostOf(0), hostOf(1)],
       groupUpdater: { request: () => done.push('group') },
     },
-    harness: { waitReadyClient: async () => ({ call }) },
+    harness: { waitReadyClient: async () => ({ call }), readyClient: async () => ({ call }) },
     hosts: { onMembers: async (operation: string) => done.push(operation) },
     config: { port: 10001 },
     log: { notice: () => undefined },

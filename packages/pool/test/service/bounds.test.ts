@@ -11,7 +11,7 @@ function poolWith(hex: string | undefined): PoolService {
     update: (_: unknown, key: Uint8Array, value: Uint8Array) => stored.set(Buffer.from(key).toString(), value),
   };
   const run = async (work: (given: typeof tx) => unknown) => work(tx);
-  return { map: { enabledRanks: () => [0, 1] }, readCommitted: run, change: run } as unknown as PoolService;
+  return { map: { servingRanks: () => [0, 1] }, readCommitted: run, change: run } as unknown as PoolService;
 }
 
 function engines(failureOfOne?: DerName): PoolSystem {
