@@ -3,3 +3,4 @@ export { BlobStore, type DeviceSpace } from './kdev/blob_store.js';
 export { kdevCheckContent, kdevFormat, type DeviceOwner } from './kdev/format.js';
 export { CLUSTER_BYTES, RawDevice, withDevice, type DeviceLabel } from './kdev/raw_device.js';
 export { smdRecover } from './smd/recover.js';
+export { StaleDataError } from './stale_data.js';
