@@ -10,12 +10,12 @@ import { Counter } from './workloads/counter.js';
 import { Files } from './workloads/files.js';
 import { Filler } from './workloads/filler.js';
 import { Growth } from './workloads/growth.js';
+import { History } from './workloads/history/history.js';
 import { Lists } from './workloads/lists.js';
 import { Locks } from './workloads/locks.js';
 import { Overtaking } from './workloads/overtaking.js';
 import { Pairs } from './workloads/pairs.js';
 import { PrivateObjects } from './workloads/private_objects.js';
-import { Rewrites } from './workloads/rewrites.js';
 import { pick, type Client, type Step, type Workload } from './workloads/workload.js';
 
 /** Operations cost most of the CPU time, so they are sparse except when a fault begins or ends, and ever sparser while it lasts. */
@@ -72,7 +72,7 @@ export class Clients {
       pairs: settings.isMixed ? [new Pairs('plain', 'SX')] : [],
     };
     this.workloads = [...settings.workloads.flatMap((name) => choices[name]), ...(settings.theme === 'fullPool' ? [this.filler] : [])];
-    if (settings.hasRewrites) this.workloads.push(new Rewrites('rewritten'));
+    if (settings.hasRewrites) this.workloads.push(new History(cluster, REDUNDANT, (error) => isExplained(error, cluster)));
   }
 
   /** Creates the containers. The load then runs until `stop`. */
@@ -126,7 +126,7 @@ export class Clients {
     for (const one of this.connected.values()) for (const step of one.steps) await one.client.thread.run(step).catch(unlessLost);
     for (const workload of this.workloads) await client.thread.run(() => workload.finish(client)).catch(unlessLost);
     await client.thread.sleep(1);
-    for (const label of ['objects', 'files']) {
+    for (const label of ['objects', 'files', ...(this.cluster.settings.hasRewrites ? ['original', 'standby'] : [])]) {
       const container = await client.open(label);
       const tx = container.txOpenSnap(await container.createSnapshot());
       for await (const oid of container.objects({ tx })) await container.objOpen(oid, { mode: 'ro' }).verify(tx);
@@ -210,7 +210,6 @@ export class Clients {
     this.probe = await (await open('objects')).kvCreate({ class: 'RP_2GX' });
     await thread.require<{ dfsContCreate: typeof dfsContCreate }>('@daos/dfs').dfsContCreate(pool, { label: 'files', props: REDUNDANT });
     if (this.cluster.settings.theme === 'fullPool') await pool.contCreate({ label: 'filler', props: REDUNDANT });
-    if (this.cluster.settings.hasRewrites) await pool.contCreate({ label: 'rewritten', props: REDUNDANT });
     if (this.cluster.settings.isMixed) await pool.contCreate({ label: 'plain', props: { rd_fac: '0' } });
   }
 }

@@ -11,6 +11,7 @@ import type { SourceChange } from './planted_bugs.js';
 const PACKAGES = fileURLToPath(new URL('../../../../packages', import.meta.url));
 const BASE_URL = 'file:///daos/';
 const LIBRARIES = [
+  'archive/internal',
   'common',
   'client',
   'client/internal',
@@ -47,6 +48,9 @@ const LIMITS: readonly SourceChange[] = [
     to: 'const entries = Number(process.env.TIMESTAMPS); this.levels = capacities.map((level) => ({ positive: entries, negative: Math.min(level.negative, entries), absent: level.absent && entries }))',
   },
   { file: 'cart/dist/src/call/deadline_timer.js', from: 'TICK_MS = 20', to: 'TICK_MS = 100' },
+  // Quotas that a few small files reach.
+  { file: 'common/dist/src/property/container_property.js', from: 'QUOTA_BYTES_MIN = 1n << 20n', to: 'QUOTA_BYTES_MIN = 1n' },
+  { file: 'container/dist/src/ds/quota/slice.js', from: 'SLICE_BYTES_MIN = 512 * 1024', to: 'SLICE_BYTES_MIN = 4096' },
   // All simulated targets share one registry.
   {
     file: 'pool/dist/src/ds/shard/pool_metrics.js',
