@@ -72,6 +72,15 @@ export const CONT_OPEN_CELLS = defineServiceRpc({
   request: { container: f.nullable(f.uuid), label: f.str, contHandle: f.uuid, flags: f.u32 },
   reply: { ...openedFields, cellRecords: f.u32 },
 });
+/** Not in DAOS: as CONT_OPEN_CELLS, for a client that opens a new handle in each generation. It closes the one that it `replaces`. */
+export const CONT_OPEN_RECONNECTING = defineServiceRpc({
+  ...cont,
+  name: 'CONT_OPEN_RECONNECTING',
+  index: 130,
+  callers: 'anyone',
+  request: { container: f.nullable(f.uuid), label: f.str, contHandle: f.uuid, flags: f.u32, replaces: f.nullable(f.uuid) },
+  reply: { ...openedFields, cellRecords: f.u32, generation: f.struct({ id: f.u64, restoredAt: f.u64 }) },
+});
 export const CONT_CLOSE = defineServiceRpc({
   ...cont,
   name: 'CONT_CLOSE',

@@ -76,5 +76,18 @@ export const GRANT_HAS_QUOTA = 1 << 30;
 /** Likewise: the container is being rewritten. */
 export const GRANT_IN_REWRITE = 1 << 29;
 
-/** What a rewrite does about other handles that may write. KEEP: they stay open, and their writes fail until it ends. */
+/** Likewise, the handle's `Standing` if it is of an earlier generation. */
+export const GRANT_IS_REPLACEABLE = 1 << 28;
+export const GRANT_IS_READ_ONLY = 1 << 27;
+
+/** Among the stored flags of a handle: it was opened by CONT_OPEN_RECONNECTING. */
+export const OPEN_RECONNECTS = 1 << 30;
+
+/** See `generationOf` and `restoredAt`. */
+export interface ContGeneration {
+  readonly id: Epoch;
+  readonly restoredAt: Epoch;
+}
+
+/** What a rewrite does about other handles that may write. KEEP: they stay open, and their writes fail. EVICT also closes another's owner. */
 export const OtherWriters = { refuse: 0, evict: 1, keep: 2 } as const;

@@ -84,6 +84,10 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return this.dc.handle;
   }
 
+  get generation(): Container['generation'] {
+    return this.dc.generation;
+  }
+
   get writable(): boolean {
     return this.dc.writable;
   }

@@ -1,4 +1,5 @@
 import type { Epoch, ObjectId, Uuid } from '@daos/common';
+import type { DcCont } from '@daos/container/dc';
 import type { DumpedValue, LeaseSession, NearIds } from '@daos/object/dc';
 
 import type {
@@ -190,6 +191,11 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   space(options?: OpOptions): ReturnType<Container['poolSpace']>;
   /** Names the handle on the servers. It changes with each reconnection. */
   readonly handleId?: Uuid;
+  /**
+   * Present when the pool reconnects. A rollback or an incremental restore changes `id`: drop in `onChange` what you have cached or planned.
+   * A modification that was under way fails with DER_STALE. Without it, modifications fail with DER_NO_PERM until you open the container again.
+   */
+  readonly generation?: Pick<NonNullable<DcCont['generation']>, 'id' | 'onChange' | 'check'> | undefined;
   /**
    * Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. Drop its unused part when `handleId` changes: a
    * system that was restored from a backup allocates it again.

@@ -3,6 +3,7 @@ import type { DcOptions, DcPool } from '@daos/pool/dc';
 import type { PropEntry } from '@daos/pool/rpc';
 
 import type { ContChecksum, ContInfo } from '../types.js';
+import type { Generation } from './generation.js';
 
 /** A container handle. Every call throws DER_NO_HDL when the handle was closed, or evicted and not replaced. */
 export interface DcCont {
@@ -17,6 +18,8 @@ export interface DcCont {
    * DER_TIMEDOUT when the agent or the system stays unavailable until the deadline.
    */
   readonly reconnect?: ((staleHandle: Uuid, options?: DcOptions) => Promise<void>) | undefined;
+  /** Present with `reconnect`. Any other handle stays in its generation, and can only read once that has ended. */
+  readonly generation?: Generation | undefined;
   /** Open flags (ContOpenFlag). */
   readonly flags: number;
   readonly writable: boolean;

@@ -2,6 +2,7 @@ import { CONTAINER_LABEL_NOT_SET, DaosError, isDaosError, isUuid, uuidGenerate, 
 import type { DcOptions, DcPool } from '@daos/pool/dc';
 import { propsToWire } from '@daos/pool/rpc';
 
+import { orEarlier } from '../fallback.js';
 import {
   CONT_CLOSE,
   CONT_CREATE,
@@ -10,6 +11,7 @@ import {
   CONT_OPEN,
   CONT_OPEN_BYLABEL,
   CONT_OPEN_CELLS,
+  CONT_OPEN_RECONNECTING,
   POOL_FILTER_CONT,
 } from '../rpc.js';
 import { ContOpenFlag, type ContFilter, type ContInfo } from '../types.js';
@@ -41,11 +43,14 @@ export async function dcContOpen(pool: DcPool, labelOrUuid: string, options: DcO
   const contHandle = uuidGenerate();
   const sent = flags | ContOpenFlag.NEW_LAYOUT;
   const name = isUuid(labelOrUuid) ? { container: labelOrUuid.toLowerCase(), label: '' } : { label: labelOrUuid };
-  const cont = openedCont(pool, contHandle, flags, await open(pool, { ...name, contHandle, flags: sent }, options));
+  const reply = await (pool.reconnects ? openReconnecting : open)(pool, { ...name, contHandle, flags: sent }, options);
+  const cont = openedCont(pool, contHandle, flags, reply);
   if (!pool.reconnects) return cont;
   // two clients that evicted on each reopen would evict each other without end
   const again = { container: cont.uuid, label: '', flags: sent & ~(ContOpenFlag.EVICT | ContOpenFlag.EVICT_ALL) };
-  return reconnecting(cont, (handle, limits) => open(pool, { ...again, contHandle: handle }, limits));
+  return reconnecting(cont, reply.generation, (handle, replaces, limits) =>
+    openReconnecting(pool, { ...again, contHandle: handle, replaces }, limits),
+  );
 }
 
 interface OpenRequest {
@@ -53,6 +58,11 @@ interface OpenRequest {
   readonly label: string;
   readonly contHandle: Uuid;
   readonly flags: number;
+}
+
+function openReconnecting(pool: DcPool, request: OpenRequest & { readonly replaces?: Uuid }, options: DcOptions): Promise<OpenReply> {
+  const opening = pool.call(CONT_OPEN_RECONNECTING, request, options).then(({ body }): OpenReply => body);
+  return orEarlier(opening, () => open(pool, request, options));
 }
 
 async function open(pool: DcPool, request: OpenRequest, options: DcOptions): Promise<OpenReply> {

@@ -1,7 +1,7 @@
 import type { Uuid } from '@daos/common';
 import type { DcPool } from '@daos/pool/dc';
 
-import { ContOpenFlag, type ContChecksum, type ContInfo } from '../types.js';
+import { ContOpenFlag, type ContChecksum, type ContGeneration, type ContInfo } from '../types.js';
 import type { DcCont } from './container.js';
 
 /** Reply of an open. */
@@ -13,6 +13,7 @@ export interface OpenReply {
   readonly redundancyLevel: number;
   readonly objectVersion: number;
   readonly cellRecords?: number | undefined;
+  readonly generation?: ContGeneration | undefined;
 }
 
 export function openedCont(pool: DcPool, handle: Uuid, flags: number, reply: OpenReply): DcCont {

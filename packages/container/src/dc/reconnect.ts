@@ -4,7 +4,9 @@ import { Reconnector, type DcOptions } from '@daos/pool/dc';
 import type { ServiceRpc } from '@daos/pool/rpc';
 
 import { CONT_QUERY } from '../rpc.js';
+import type { ContGeneration } from '../types.js';
 import type { DcCont } from './container.js';
+import { Generation } from './generation.js';
 import type { OpenReply } from './opened.js';
 
 /** Names an open container in a request. */
@@ -15,22 +17,34 @@ interface HandleRef {
 
 const reconnectors = new WeakMap<DcCont, Reconnector>();
 
-/** The container with a handle that `reopen` replaces when it has been evicted. */
-export function reconnecting(opened: DcCont, reopen: (handle: Uuid, options: DcOptions) => Promise<OpenReply>): DcCont {
+/** The container with a handle that `reopen` replaces when it has been evicted, or its generation has ended. */
+export function reconnecting(
+  opened: DcCont,
+  first: ContGeneration | undefined,
+  reopen: (handle: Uuid, replaces: Uuid, options: DcOptions) => Promise<OpenReply>,
+): DcCont {
   const { pool, uuid } = opened;
   const subject = `container ${opened.label ?? uuid}`;
-  const cont = { ...opened, reconnect: (stale: Uuid, options?: DcOptions): Promise<void> => reconnector.reconnect(stale, options) };
+  const generation = new Generation(subject, first);
+  const cont = {
+    ...opened,
+    generation,
+    reconnect: (stale: Uuid, options?: DcOptions): Promise<void> => reconnector.reconnect(stale, options),
+  };
   let poolHandle = pool.handle;
   const reconnector: Reconnector = new Reconnector(pool.system, {
     subject,
     current: () => cont.handle,
     probe: (options) => pool.call(CONT_QUERY, { container: uuid, contHandle: cont.handle }, options),
     open: async (handle, options) => {
-      cont.capas = (await reopen(handle, options)).capas;
+      const { capas, generation: found } = await reopen(handle, cont.handle, options);
+      cont.capas = capas;
       cont.handle = handle;
+      if (found && found.id !== generation.id) getLogger('cont').warn(`reopened ${subject}: it was rolled back or restored`);
       // the pool logs its own reconnection, which covers its containers
-      if (pool.handle === poolHandle) getLogger('cont').warn(`reopened ${subject}: its handle was evicted`);
+      else if (pool.handle === poolHandle) getLogger('cont').warn(`reopened ${subject}: its handle was evicted`);
       poolHandle = pool.handle;
+      if (found) generation.reopened(found);
     },
   });
   reconnectors.set(cont, reconnector);

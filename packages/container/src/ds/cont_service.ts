@@ -48,6 +48,7 @@ import { ContQuotas } from './quota/cont_quotas.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
 import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
 import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
+import { beginRestoredGeneration, generationOf } from './snapshot/generation.js';
 import { interruptedRewrite, rewriteOf } from './snapshot/rewrite.js';
 import { RewriteGate } from './snapshot/rewrite_gate.js';
 import { missedSnapshot } from './snapshot/schedule_plan.js';
@@ -148,7 +149,7 @@ export class ContService implements PoolServiceExtension {
     await this.checkRedundancy();
     await this.recovery.audit(targets, audit);
     const ranks = [...new Set(targets.map(({ rank }) => rank))];
-    const rewritten = await this.pool.read((tx) => this.living(tx).filter((uuid) => rewriteOf(tx, uuid)));
+    const rewritten = await this.pool.read((tx) => this.living(tx).filter((uuid) => rewriteOf(tx, uuid) ?? generationOf(tx, uuid) > 0n));
     for (const uuid of rewritten) await this.host.rewriteChanging(ranks, this.pool.uuid, uuid);
   }
 
@@ -193,9 +194,14 @@ export class ContService implements PoolServiceExtension {
     return this.leaveToOwner(container, 'an object has lost too many shards to be rebuilt');
   }
 
-  /** The lost history may have granted any of the next object IDs. */
+  /** The lost history may have granted any of the next object IDs, and running clients still rely on it. */
   async restored(torn: readonly Uuid[]): Promise<void> {
-    for (const uuid of await this.pool.read((tx) => this.living(tx))) await this.pool.change(async (tx) => contSkipOids(tx, uuid));
+    for (const uuid of await this.pool.read((tx) => this.living(tx))) {
+      await this.pool.change(async (tx) => {
+        contSkipOids(tx, uuid);
+        beginRestoredGeneration(tx, uuid, this.pool.host.hlc.get());
+      });
+    }
     for (const uuid of torn) await this.leaveToOwner(uuid, 'its parts were restored from different moments');
   }
 

@@ -3,6 +3,7 @@ import type { VosObjects } from '@daos/vos';
 
 import type { ContChecksum } from '../types.js';
 import type { Allowance } from './quota/allowance.js';
+import type { Standing } from './snapshot/generation.js';
 import type { Rewrite } from './snapshot/rewrite.js';
 
 /** An open container on one target, as the object service uses it. */
@@ -18,6 +19,7 @@ export interface DsContHandle {
   readonly isPoolReadOnly: boolean;
   /** Another handle's rewrite: this one reads its snapshot in place of the present, gets no leases and writes nothing. */
   readonly frozenBy?: Rewrite | undefined;
+  readonly standing?: Standing;
   readonly container: VosObjects;
   /** What the container's quota lets this target write. */
   readonly allowance?: Allowance;

@@ -19,6 +19,7 @@ import {
   CONT_OPEN,
   CONT_OPEN_BYLABEL,
   CONT_OPEN_CELLS,
+  CONT_OPEN_RECONNECTING,
   CONT_PROP_SET,
   CONT_PROP_SET_BYLABEL,
   CONT_QUERY,
@@ -95,19 +96,28 @@ function serveLifecycle(system: PoolSystem, of: FindContService): void {
     });
     return { body: {} };
   });
-  const open = async (context: ServiceContext<{ contHandle: string; flags: number }>, container: OpenParams['container']) => {
+  const open = async (
+    context: ServiceContext<{ contHandle: string; flags: number }>,
+    container: OpenParams['container'],
+    reconnecting?: OpenParams['reconnecting'],
+  ) => {
     const { request, body } = context;
     const opened = await contOpen(of(context), request, {
       poolHandle: request.handle,
       container,
       handle: body.contHandle,
       flags: body.flags,
+      reconnecting,
     });
     return { body: { ...opened, info: infoToWire(opened.info) } };
   };
   servePoolRpc(system, CONT_OPEN, (context) => open(context, context.body.container));
   servePoolRpc(system, CONT_OPEN_BYLABEL, (context) => open(context, { label: context.body.label }));
   servePoolRpc(system, CONT_OPEN_CELLS, (context) => open(context, context.body.container ?? { label: context.body.label }));
+  servePoolRpc(system, CONT_OPEN_RECONNECTING, (context) => {
+    const { container, label, replaces } = context.body;
+    return open(context, container ?? { label }, { replaces });
+  });
   servePoolRpc(system, CONT_CLOSE, async (context) => {
     await contClose(of(context), context.request, context.body.container, context.body.contHandle);
     return { body: {} };

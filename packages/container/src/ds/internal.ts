@@ -1,5 +1,6 @@
 // For the packages of this project only: not part of the public API.
 export { openOrCreate } from './open_or_create.js';
 export { waitAtMost } from './quota/wait_at_most.js';
-export { dsContAggregationGap, dsContSnapshots } from './target.js';
+export { dsContAggregationGap, dsContOnRewrite, dsContSnapshots } from './target.js';
 export { rewriteRefusal } from './snapshot/rewrite.js';
+export { generationRefusal } from './snapshot/generation.js';

@@ -37,6 +37,9 @@ export const ContKey = {
   TOLERANCE: rdbStringKey('tolerance_v1'),
   /** While the container is being rolled back or restored into: see `Rewrite`. */
   REWRITE: rdbStringKey('rewrite_v1'),
+  /** See `generationOf` and `restoredAt`. */
+  GENERATION: rdbStringKey('generation_v1'),
+  RESTORED: rdbStringKey('restored_v1'),
   /** HLC value of the last change of `snap_schedule`. */
   SCHEDULE_SET: rdbStringKey('snap_schedule_set'),
 } as const;

@@ -7,7 +7,7 @@ import { PATH_CONT_HANDLES, contHandlesPath } from './layout.js';
 const handleFields = { poolHandle: f.uuid, container: f.uuid, hce: f.u64, flags: f.u32, capas: f.u32 };
 const handleCodec = messageCodec(handleFields);
 
-/** A container handle as the service keeps it. */
+/** A container handle as the service keeps it. `hce` holds its generation. */
 export type ContHandleRecord = MessageOf<typeof handleFields>;
 
 export interface StoredHandle {

@@ -1,10 +1,11 @@
 import { LruMap } from '@daos/gurt';
-import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, UUID_NIL, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from '@daos/pool/ds';
 import type { ScrubPlace, VosContainer, VosTier } from '@daos/vos';
 
 import { GRANT_HAS_QUOTA, GRANT_IN_REWRITE } from '../types.js';
+import { CachedStanding } from './admission/cached_standing.js';
 import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
 import type { AggregationHold } from './aggregate/holds.js';
@@ -57,6 +58,7 @@ export class ContTarget {
   /** Containers whose grants may predate a rewrite: a notification can overtake the grant that opens one here. */
   private readonly rewritten = new LruMap<Uuid, true>(REVOKED_MAX);
   private settleWrites: SettleWrites = () => Promise.resolve();
+  private rewriteHooks: RewriteHooks | undefined;
   private readonly openHooks: ((pool: Uuid, container: Uuid) => void)[] = [];
   private readonly closeHooks: (() => void)[] = [];
   /** What goes on in shards without a handle, by pool and container. */
@@ -114,7 +116,9 @@ export class ContTarget {
     this.unknown.delete(grant.handle);
     const allowance = this.quotas.allowanceOf(grant.pool, child.vos, open.vos);
     if (grant.capas & GRANT_HAS_QUOTA) allowance.notified();
-    const handle = new TargetHandle(child, open, grant, allowance);
+    const mayBeStale = (grant.capas & GRANT_IN_REWRITE) !== 0 || this.rewritten.has(grant.container);
+    const standing = new CachedStanding(open.rewrite, grant, mayBeStale, () => this.fetchGrant(grant.pool, grant.handle));
+    const handle = new TargetHandle(child, open, grant, allowance, standing);
     this.handles.set(grant.handle, handle);
     return handle;
   }
@@ -184,10 +188,18 @@ export class ContTarget {
     this.settleWrites = settleWrites;
   }
 
+  /** See `dsContOnRewrite`. */
+  onRewrite(hooks: RewriteHooks): void {
+    this.rewriteHooks = hooks;
+  }
+
   /** Resolves when this target writes nothing at or below the epoch any more. */
   async snapshotTaken(snapshot: ContSnapshotTaken): Promise<void> {
     this.xs.hlc.receive(snapshot.epoch);
     await this.settleWrites(snapshot);
+    const rewrite = this.containers.get(`${snapshot.pool}/${snapshot.container}`)?.rewrite;
+    await rewrite?.verify(UUID_NIL);
+    if (rewrite?.restraining(UUID_NIL)) await this.rewriteHooks?.frozen(snapshot.container);
   }
 
   /** See `dsContHoldStill`. */
@@ -209,7 +221,8 @@ export class ContTarget {
 
   rewriteChanging({ pool, container }: ContUuids): void {
     this.rewritten.set(container, true);
-    this.containers.get(`${pool}/${container}`)?.rewrite.notified();
+    this.containers.get(`${pool}/${container}`)?.rewrite.changing();
+    this.rewriteHooks?.rewriteChanging();
   }
 
   statusChanged({ pool, container, isUnclean }: ContStatusChange): void {
@@ -262,9 +275,13 @@ export class ContTarget {
     for (let works = this.works.get(key); works; works = this.works.get(key)) await Promise.allSettled(works);
   }
 
+  private fetchGrant(pool: Uuid, handle: Uuid): Promise<ContGrant> {
+    return this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle });
+  }
+
   private async fetch(pool: Uuid, handle: Uuid): Promise<DsContHandle> {
     const { mapVersion } = dsPoolChildLookup(this.xs, pool);
-    const grant = await this.xs.onSystem<HandleUuid, ContGrant>(ContTargetOp.FETCH, { pool, handle }).catch((error: unknown) => {
+    const grant = await this.fetchGrant(pool, handle).catch((error: unknown) => {
       if (isDaosError(error, 'NO_HDL')) this.unknown.set(handle, performance.now() + UNKNOWN_MS);
       throw error;
     });
@@ -351,6 +368,18 @@ type SettleWrites = (snapshot?: ContSnapshotTaken) => Promise<void>;
  */
 export function dsContOnSnapshot(xs: TargetXstream, settle: SettleWrites): void {
   xs.tls(CONT_TARGET).onSnapshot(settle);
+}
+
+interface RewriteHooks {
+  /** What was admitted until now may be refused from now on. */
+  rewriteChanging(): void;
+  /** The container has a rewrite, whose owner waits for this before it modifies anything. */
+  frozen(container: Uuid): Promise<void>;
+}
+
+/** Has a target's object service take part in rollbacks and incremental restores. */
+export function dsContOnRewrite(xs: TargetXstream, hooks: RewriteHooks): void {
+  xs.tls(CONT_TARGET).onRewrite(hooks);
 }
 
 /** Has a target encode stripes of a pool before it aggregates there. */

@@ -67,6 +67,8 @@ export interface CallingTx {
   readonly hasRead: boolean;
   /** Of its commit, which may be called again. */
   readonly undecided?: UndecidedAttempts;
+  /** The generation of the container in which its commit was decided. */
+  readonly generation?: Epoch | undefined;
 }
 
 /** One request to one group of an object. `make` completes the request for a head. */
@@ -110,6 +112,7 @@ export async function callRetrying<Req, Rep extends ObjAnswer>(call: ShardCall<R
   try {
     for (;;) {
       while (!attempts.isWithinBound()) await attempts.raiseBound();
+      attempts.checkGeneration();
       try {
         return await attempts.next();
       } catch (error) {
@@ -133,6 +136,7 @@ class Attempts<Req, Rep extends ObjAnswer> {
   private readonly totalMs: number;
   private readonly deadline: number;
   private readonly undecided: UndecidedAttempts;
+  private readonly generation: Epoch | undefined;
   private readonly unanswered: Sent[] = [];
   /** The request, as the last attempt has made it. */
   private call: ShardCall<Req, Rep>;
@@ -153,6 +157,7 @@ class Attempts<Req, Rep extends ObjAnswer> {
     this.undecided = tx?.undecided ?? new UndecidedAttempts();
     this.call = given;
     this.handle = obj.cont.handle;
+    this.generation = tx?.generation ?? obj.cont.generation?.id;
     this.dti = tx?.id ?? (write ? obj.cont.pool.system.hlc.get() : 0n);
   }
 
@@ -161,6 +166,11 @@ class Attempts<Req, Rep extends ObjAnswer> {
     const { guard } = this.given;
     this.boundSeenAt = guard?.seenAt;
     return !guard || this.boundSeenAt !== undefined;
+  }
+
+  /** In the turn in which an attempt begins: a modification is never sent under a handle of another generation. */
+  checkGeneration(): void {
+    if (this.given.write) this.given.obj.cont.generation?.check(this.generation);
   }
 
   async raiseBound(): Promise<void> {

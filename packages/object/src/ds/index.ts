@@ -1,4 +1,5 @@
 import { dsContOnShardClose, dsContOnSnapshot } from '@daos/container/ds';
+import { dsContOnRewrite } from '@daos/container/internal';
 import type { EngineModule, Xstream } from '@daos/engine';
 import { POOL_CHILDREN } from '@daos/pool/ds';
 
@@ -139,6 +140,7 @@ export const objModule: EngineModule = {
         const { pool, container, epoch } = snapshot;
         await target.dtx.decidedUpTo({ pool, container }, epoch, { rank: xs.engine.rank, target: xs.target, shard: 0 });
       });
+      dsContOnRewrite(xs, sessions);
       dsContOnShardClose(xs, () => target.closings.began());
       const children = xs.tls(POOL_CHILDREN);
       children.onReport((pool) => target.trouble.report(pool, writes));

@@ -1,7 +1,7 @@
 import type { RpcDef, RpcReply, RpcRequest } from '@daos/cart';
 import { RelayCaller } from '@daos/cart/internal';
 import { dsContHandleLookup, dsContReclaimFor, type DsContHandle } from '@daos/container/ds';
-import { rewriteRefusal } from '@daos/container/internal';
+import { generationRefusal, rewriteRefusal } from '@daos/container/internal';
 import { DaosError, EPOCH_MAX, isDaosError, objectIdIsNil, objectIdToString, type Epoch, type UnitOid } from '@daos/common';
 import { TlsTag, tlsKey, type RequestClass, type Xstream } from '@daos/engine';
 import { dsDtx, type Dtx } from '@daos/dtx/ds';
@@ -264,6 +264,7 @@ export class ObjTarget {
 
   private writable(handle: DsContHandle, head: ObjHead): Admitted {
     this.check(handle, head, handle.canWrite, 'writing');
+    if (handle.standing === 'readOnly') throw generationRefusal(head.container, handle.standing);
     if (handle.frozenBy) throw rewriteRefusal(head.container, handle.frozenBy);
     if (handle.isPoolReadOnly) {
       throw new DaosError('NO_PERM', `pool ${head.pool} does not accept writes while it has the property reintegration:no_data_sync`);
@@ -280,6 +281,7 @@ export class ObjTarget {
     if (handle.containerUuid !== head.container) {
       throw new DaosError('NONEXIST', `handle ${head.handle} does not belong to container ${head.container}`);
     }
+    if (handle.standing === 'replaceable') throw generationRefusal(head.container, handle.standing);
     if (head.mapVersion < handle.poolMapVersion) {
       throw new DaosError('STALE', `stale pool map version ${head.mapVersion}: this target has ${handle.poolMapVersion}`);
     }

@@ -8,6 +8,8 @@ const REWRITE_VALID_MS = 1000;
 
 /** Whether a container is being rewritten, as one target knows it. */
 export class CachedRewrite {
+  /** Counts the events that may have begun a generation. */
+  changes = 0;
   private rewrite: Rewrite | undefined;
   private validUntilMs = 0;
   private notifications = 0;
@@ -18,10 +20,18 @@ export class CachedRewrite {
   constructor(container: Uuid, fetch: () => Promise<Rewrite | undefined>) {
     this.query = new LeaderQuery(`the rollback state of container ${container}`, async () => {
       const { notifications } = this;
-      this.rewrite = await fetch();
+      const rewrite = await fetch();
+      if (this.rewrite && this.rewrite.stable !== rewrite?.stable) this.changes++;
+      this.rewrite = rewrite;
       this.verified = notifications;
       this.validUntilMs = performance.now() + REWRITE_VALID_MS;
     });
+  }
+
+  /** The service is about to change the rewrite. */
+  changing(): void {
+    this.changes++;
+    this.notified();
   }
 
   notified(): void {
@@ -38,7 +48,7 @@ export class CachedRewrite {
     return this.rewrite?.owner === handle ? undefined : this.rewrite;
   }
 
-  private isCurrent(handle: Uuid): boolean {
+  isCurrent(handle: Uuid): boolean {
     return this.verified === this.notifications && (!this.restraining(handle) || performance.now() < this.validUntilMs);
   }
 }

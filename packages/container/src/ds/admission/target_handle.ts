@@ -8,10 +8,12 @@ import type { ContGrant } from '../cont_service.js';
 import type { DsContHandle } from '../handle.js';
 import type { Allowance } from '../quota/allowance.js';
 import type { ContHealth } from '../redundancy.js';
+import type { Standing } from '../snapshot/generation.js';
 import type { Rewrite } from '../snapshot/rewrite.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
 import { CachedHealth } from './cached_health.js';
 import { CachedRewrite } from './cached_rewrite.js';
+import type { CachedStanding } from './cached_standing.js';
 import { ReadableEpochs } from './readable_epochs.js';
 
 /** What all handles of a container share on one target. */
@@ -66,6 +68,7 @@ export class TargetHandle implements DsContHandle {
     readonly open: OpenContainer,
     readonly grant: ContGrant,
     readonly allowance: Allowance,
+    private readonly cached: CachedStanding,
   ) {
     this.canRead = (grant.capas & ContCapability.READ_DATA) !== 0;
     this.canWrite = (grant.capas & ContCapability.WRITE_DATA) !== 0;
@@ -96,6 +99,10 @@ export class TargetHandle implements DsContHandle {
     return this.open.rewrite.restraining(this.handle);
   }
 
+  get standing(): Standing {
+    return this.cached.standing;
+  }
+
   get checksum(): ContGrant['checksum'] {
     return this.grant.checksum;
   }
@@ -103,8 +110,7 @@ export class TargetHandle implements DsContHandle {
   prepare(mapVersion: number, epoch: Epoch | undefined, isWrite = false): Promise<void> | undefined {
     const leasing = this.child.lease.admit(isWrite ? mapVersion : 0);
     const preparing = leasing ? leasing.then(() => this.prepareLeased(mapVersion, epoch)) : this.prepareLeased(mapVersion, epoch);
-    const { rewrite } = this.open;
-    return preparing ? preparing.then(() => rewrite.verify(this.handle)) : rewrite.verify(this.handle);
+    return preparing ? preparing.then(() => this.cached.verify()) : this.cached.verify();
   }
 
   checkEpoch(epoch: Epoch): void {

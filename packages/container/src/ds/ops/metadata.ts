@@ -14,6 +14,7 @@ import { PATH_CUUIDS, contUserPath, labelKey } from '../layout.js';
 import { contQuota } from '../quota/cont_quotas.js';
 import { hasLimits } from '../quota/reports.js';
 import { contCheckMayBeHealthy, contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
+import { generationRefusal, standingOf } from '../snapshot/generation.js';
 import { change, checkWrites, denied, openHandle, readData, type HandleRef } from './open_handle.js';
 
 const OWNERSHIP: readonly number[] = [ContProp.OWNER, ContProp.OWNER_GROUP];
@@ -26,7 +27,10 @@ export function contQuery(
 ): Promise<{ info: ContInfo; props: PropertyEntry[] }> {
   return service.pool.read((tx) => {
     failPoint(FailId.CONT_QUERY_FAIL_CORPC, 'TIMEDOUT', `the query of container ${ref.container}`);
-    const { capas } = openHandle(service, tx, ref);
+    const record = openHandle(service, tx, ref);
+    // By this query a client finds out whether it has to reconnect.
+    if (standingOf(tx, record) === 'replaceable') throw generationRefusal(ref.container, 'replaceable');
+    const { capas } = record;
     const props = numbers ? contPropsGet(tx, ref.container, numbers) : [];
     if (!canGetProperties(capas, classes(props))) throw denied('read these properties of', ref);
     return { info: service.info(tx, ref.container), props: props.map((prop) => statusToday(service, tx, ref, prop)) };

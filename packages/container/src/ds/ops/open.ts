@@ -6,7 +6,8 @@ import type { RdbTx } from '@daos/rdb';
 import { dsSecContCapabilities } from '@daos/security/ds';
 import { canOpenContainer } from '@daos/security/rpc';
 
-import { ContOpenFlag, GRANT_HAS_QUOTA, GRANT_IN_REWRITE, type ContChecksum, type ContInfo } from '../../types.js';
+import { ContOpenFlag, GRANT_HAS_QUOTA, GRANT_IN_REWRITE, GRANT_IS_READ_ONLY, GRANT_IS_REPLACEABLE, OPEN_RECONNECTS } from '../../types.js';
+import type { ContChecksum, ContGeneration, ContInfo } from '../../types.js';
 import { contAcl, contChecksum, contNumber, contOwner } from '../cont_props.js';
 import type { ContGrant, ContService } from '../cont_service.js';
 import { ContKey, PATH_CONT_HANDLES, contHandlesPath } from '../layout.js';
@@ -14,6 +15,7 @@ import { contQuota } from '../quota/cont_quotas.js';
 import { hasLimits } from '../quota/reports.js';
 import { findHandle, handleEncode, handlesOf, type ContHandleRecord, type StoredHandle } from '../records.js';
 import { contCheckRedundancy, contIsUnclean } from '../redundancy.js';
+import { generationOf, restoredAt, standingOf } from '../snapshot/generation.js';
 import { rewriteOf } from '../snapshot/rewrite.js';
 
 export interface OpenParams {
@@ -22,6 +24,8 @@ export interface OpenParams {
   readonly container: Uuid | { readonly label: string };
   readonly handle: Uuid;
   readonly flags: number;
+  /** See CONT_OPEN_RECONNECTING. */
+  readonly reconnecting?: { readonly replaces?: Uuid | undefined } | undefined;
 }
 
 export interface Opened {
@@ -32,10 +36,12 @@ export interface Opened {
   readonly redundancyLevel: number;
   readonly objectVersion: number;
   readonly cellRecords: number;
+  readonly generation: ContGeneration;
 }
 
 const { RO, EX, FORCE, RO_MDSTATS, EVICT, EVICT_ALL, NEW_LAYOUT } = ContOpenFlag;
 const RO_WITHOUT_TIMES = RO | RO_MDSTATS;
+const STANDING_BITS = { current: 0, replaceable: GRANT_IS_REPLACEABLE, readOnly: GRANT_IS_READ_ONLY } as const;
 
 /**
  * Opens a container: the handle is known to every target before the caller gets it. DER_NO_HDL, DER_NONEXIST,
@@ -51,33 +57,35 @@ export function contOpen(service: ContService, op: OpId, params: OpenParams): Pr
     (tx) => {
       const record = findHandle(tx, params.handle);
       if (!record) throw new DaosError('NO_HDL', `container handle ${params.handle} has since been closed`);
-      return describe(service, tx, record.container, record.capas);
+      return describe(service, tx, record);
     },
   );
 }
 
 async function open(service: ContService, tx: RdbTx, container: Uuid, params: OpenParams): Promise<Opened> {
-  const { handle, flags } = params;
+  const { handle } = params;
+  const flags = params.flags | (params.reconnecting ? OPEN_RECONNECTS : 0);
   const pool = poolHandle(tx, params.poolHandle);
   const known = findHandle(tx, handle);
   if (known) {
-    if (known.flags === flags && known.container === container) return describe(service, tx, container, known.capas);
+    if (known.flags === flags && known.container === container) return describe(service, tx, known);
     throw new DaosError('EXIST', `container handle ${handle} is already open with different parameters`);
   }
   if (service.isDestroying(tx, container)) throw new DaosError('CONT_DESTROYING', `container ${container} is being destroyed`);
   checkLayout(tx, container, flags);
-  const capas = capabilities(tx, container, pool, flags);
-  const evicted = victims(tx, container, pool, flags);
+  const capas = capabilities(tx, container, pool, params.flags);
+  const replaced = replacedBy(tx, container, params);
+  const evicted = replaced ? [replaced] : victims(tx, container, pool, flags);
   const others = service.counter(tx, container, ContKey.NHANDLES) - evicted.length;
   checkExclusive(tx, container, evicted, others, flags);
   if (!(flags & FORCE)) contCheckRedundancy(tx, service.pool.map, container);
-  await service.closeHandles(tx, evicted, new Set([container]));
-  const record = { poolHandle: params.poolHandle, container, hce: 0n, flags, capas };
+  await service.closeHandles(tx, evicted, new Set([container]), replaced && { isVoluntary: true });
+  const record = { poolHandle: params.poolHandle, container, hce: generationOf(tx, container), flags, capas };
   await service.host.grant(service.ranks(), contGrant(service, tx, handle, record));
   tx.update(PATH_CONT_HANDLES, uuidToBytes(handle), handleEncode(record));
   tx.update(contHandlesPath(container), uuidToBytes(handle), Buffer.of(1));
   service.setCounter(tx, container, ContKey.NHANDLES, others + 1);
-  return describe(service, tx, container, capas, {
+  return describe(service, tx, record, {
     handleCount: others + 1,
     ...openTime(service, tx, container, flags),
   });
@@ -91,7 +99,11 @@ export function contGrant(service: ContService, tx: RdbTx, handle: Uuid, record:
     pool: service.pool.uuid,
     container,
     handle,
-    capas: capas | (hasLimits(contQuota(tx, container)) ? GRANT_HAS_QUOTA : 0) | (mayBeRewritten ? GRANT_IN_REWRITE : 0),
+    capas:
+      capas |
+      STANDING_BITS[standingOf(tx, record)] |
+      (hasLimits(contQuota(tx, container)) ? GRANT_HAS_QUOTA : 0) |
+      (mayBeRewritten ? GRANT_IN_REWRITE : 0),
     checksum: contChecksum(tx, container),
     isUnclean: contIsUnclean(tx, service.pool.map, container),
     isForced: (flags & FORCE) !== 0,
@@ -105,6 +117,14 @@ function capabilities(tx: RdbTx, container: Uuid, pool: PoolHandleRecord, flags:
     throw new DaosError('NO_PERM', `${pool.user.user} may not open container ${container} with flags 0x${asked.toString(16)}`);
   }
   return capas;
+}
+
+/** The caller's previous handle, unless that is closed already. */
+function replacedBy(tx: RdbTx, container: Uuid, { reconnecting, poolHandle: own }: OpenParams): StoredHandle | undefined {
+  const uuid = reconnecting?.replaces;
+  if (uuid === undefined) return undefined;
+  const record = findHandle(tx, uuid);
+  return record?.container === container && record.poolHandle === own ? { uuid, record } : undefined;
 }
 
 /** Handles that the open asks to close first: the same user's, or everyone's. */
@@ -139,7 +159,7 @@ function openTime(service: ContService, tx: RdbTx, container: Uuid, flags: numbe
   return { openTime: times.open };
 }
 
-function describe(service: ContService, tx: RdbTx, container: Uuid, capas: number, changes: Partial<ContInfo> = {}): Opened {
+function describe(service: ContService, tx: RdbTx, { container, capas, hce }: ContHandleRecord, changes: Partial<ContInfo> = {}): Opened {
   const number = (of: number): number => Number(contNumber(tx, container, of));
   return {
     info: service.info(tx, container, changes),
@@ -149,6 +169,7 @@ function describe(service: ContService, tx: RdbTx, container: Uuid, capas: numbe
     redundancyLevel: number(ContProp.REDUN_LVL),
     objectVersion: number(ContProp.OBJ_VERSION),
     cellRecords: number(ContProp.EC_CELL_SZ),
+    generation: { id: hce, restoredAt: restoredAt(tx, container) },
   };
 }
 

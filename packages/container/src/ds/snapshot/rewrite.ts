@@ -9,6 +9,7 @@ import type { ContService } from '../cont_service.js';
 import { ContKey, contPath } from '../layout.js';
 import { checkWrites, openHandle, type HandleRef } from '../ops/open_handle.js';
 import { findHandle, handlesOf } from '../records.js';
+import { beginGeneration, generationRefusal, standingOf } from './generation.js';
 import { takeSnapshot } from './store.js';
 
 /**
@@ -17,7 +18,7 @@ import { takeSnapshot } from './store.js';
  * 1. The writes of all other handles are stopped.
  * 2. A snapshot is taken, and they read that in place of the present.
  * 3. The owner modifies the container. If it dies, step 2 stays in force until another handle takes over.
- * 4. The owner ends the rewrite, and all handles see the result.
+ * 4. The owner ends the rewrite, which begins a generation, and all handles see the result.
  */
 export interface Rewrite {
   /** A container handle. */
@@ -59,7 +60,12 @@ export async function contBeginRewrite(
 ): Promise<{ stable: Epoch; isResumed: boolean }> {
   const { pool, host } = service;
   const { container, handle: owner } = ref;
-  const checkRight = (tx: RdbTx): void => checkWrites(openHandle(service, tx, ref), 'roll back', ref);
+  const checkRight = (tx: RdbTx): void => {
+    const record = openHandle(service, tx, ref);
+    checkWrites(record, 'roll back', ref);
+    const standing = standingOf(tx, record);
+    if (standing !== 'current') throw generationRefusal(container, standing);
+  };
   const takeOver = async (tx: RdbTx): Promise<Epoch> => {
     checkRight(tx);
     const stable = rewriteOf(tx, container)?.stable ?? 0n;
@@ -90,7 +96,10 @@ export async function contBeginRewrite(
 /** Step 4. With a name, the same commit takes a snapshot of the result. */
 export async function contEndRewrite(service: ContService, op: OpId, ref: HandleRef, name: string | undefined): Promise<void> {
   const check = (tx: RdbTx): void => void ownRewrite(service, tx, ref);
-  const changeRewrite = (tx: RdbTx): void => store(service, tx, ref.container, undefined);
+  const changeRewrite = (tx: RdbTx): void => {
+    store(service, tx, ref.container, undefined);
+    beginGeneration(tx, ref.container, service.pool.host.hlc.get(), ref.handle);
+  };
   const end = async (tx: RdbTx): Promise<{ result: undefined }> => {
     check(tx);
     changeRewrite(tx);
@@ -102,10 +111,14 @@ export async function contEndRewrite(service: ContService, op: OpId, ref: Handle
 }
 
 async function dealWithWriters(service: ContService, tx: RdbTx, { container, handle }: HandleRef, policy: number): Promise<void> {
-  const others = handlesOf(tx, container).filter(({ uuid, record }) => uuid !== handle && canWriteData(record.capas));
-  if (policy === OtherWriters.evict) return service.closeHandles(tx, others);
+  const others = handlesOf(tx, container).filter(
+    ({ uuid, record }) => uuid !== handle && canWriteData(record.capas) && standingOf(tx, record) !== 'readOnly',
+  );
   const owner = rewriteOf(tx, container)?.owner;
-  if (others.some(({ uuid }) => uuid === owner)) {
+  const rivals = others.filter(({ uuid }) => uuid === owner);
+  // The new generation stops the other writers, so they lose nothing if none begins.
+  if (policy === OtherWriters.evict) return service.closeHandles(tx, rivals);
+  if (rivals.length > 0) {
     throw new DaosError('BUSY', 'another rollback or restore of the container is running; if its host has crashed, use --force');
   }
   if (others.length === 0 || policy === OtherWriters.keep) return;

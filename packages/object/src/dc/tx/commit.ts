@@ -43,6 +43,7 @@ const UNVERIFIABLE = 1n;
 export interface ReadPoint {
   readonly epoch: Epoch;
   readonly mapVersion: number | undefined;
+  readonly generation?: Epoch | undefined;
 }
 
 /** Sends a transaction to its leader, again and again under the same id, until that says what became of it. */
@@ -102,7 +103,7 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
     const always = this.sessionFlags | (this.operations.some(({ obj }) => obj.isBounded) ? ObjFlag.KEEPS_BOUNDS : 0);
     for (let isRenamed = false; ; isRenamed = true) {
       const flags = always | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
-      const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided };
+      const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided, generation: this.reads.generation };
       try {
         const { output } = await callRetrying(new CommitCall(this, this, options, flags, tx));
         for (const operation of this.operations) if (operation.obj.isRedundant && !isReading(operation)) operation.obj.written();

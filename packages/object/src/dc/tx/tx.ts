@@ -61,6 +61,9 @@ export class DcTx {
   /** A read is under way whose target chooses the epoch. */
   private isChoosing = false;
   private mapVersion: number | undefined;
+  /** The container's generations at its first read, and for its first modification. A restart keeps the latter. */
+  private readIn: Epoch | undefined;
+  private decidedIn: Epoch | undefined;
   private restarts = 0;
   private triedFromMs = this.beganMs;
   private record = new TxRecord();
@@ -123,10 +126,14 @@ export class DcTx {
       const first = this.readEpoch === 0n ? await this.chooseEpoch(call) : undefined;
       const result = first ?? (await callRetrying(this.callAtEpoch(call)));
       if (!first) this.checkMap();
+      this.checkGeneration();
       if (!this.options.readOnly) this.note(seen(result.output));
       return result;
     } catch (error) {
-      if (isDaosError(error, 'NONEXIST')) this.checkMap();
+      if (isDaosError(error, 'NONEXIST')) {
+        this.checkMap();
+        this.checkGeneration();
+      }
       if (isDaosError(error, 'TX_RESTART')) this.current = 'failed';
       else if (isDaosError(error, 'NONEXIST') && !this.options.readOnly) this.note(seen(undefined));
       throw error;
@@ -147,6 +154,7 @@ export class DcTx {
   add(operation: TxOperation): void {
     if (isReading(operation)) this.check(operation.obj);
     else this.checkWriting(operation.obj);
+    if (!isReading(operation)) this.decidedIn ??= this.readIn ?? this.cont.generation?.id;
     if (!operation.obj.isBounded || isReading(operation) || this.options.guard) this.record.add(operation);
     else (this.bounds ??= new TxBounds(this.record)).add(operation);
   }
@@ -251,6 +259,7 @@ export class DcTx {
       this.current = 'failed';
       throw error;
     }
+    this.readIn = undefined;
     this.forget();
     this.readEpoch = this.options.at ?? 0n;
     this.mapVersion = undefined;
@@ -272,7 +281,7 @@ export class DcTx {
         const mayRely = modifications.length > 0 && !modifications.some((operation) => lease.isChangedBy(operation));
         if (!mayRely || !reliance.add(lease)) this.record.add(lease.expectation);
       }
-      const reads = { epoch: this.readEpoch, mapVersion: this.mapVersion };
+      const reads = { epoch: this.readEpoch, mapVersion: this.mapVersion, generation: this.decidedIn };
       return new TxCommit(this.cont, reads, this.record.operations, reliance, this.options.sessionFlags, this.options.guard, id);
     } catch (error) {
       reliance.end();
@@ -317,6 +326,15 @@ export class DcTx {
     if (this.mapVersion === version) return;
     this.current = 'failed';
     throw new DaosError('TX_RESTART', `the pool map has changed since the transaction began (version ${this.mapVersion}, now ${version})`);
+  }
+
+  /** After a read. A transaction that has only read can restart in a new generation; the commit of any other fails with DER_STALE. */
+  private checkGeneration(): void {
+    const id = this.cont.generation?.id;
+    this.readIn ??= id;
+    if (this.readIn === id || this.options.at !== undefined) return;
+    this.current = 'failed';
+    throw new DaosError('TX_RESTART', 'the container was rolled back or restored since the transaction began');
   }
 
   /** Sends the first read, and takes the epoch from its reply. Undefined when the read has to be repeated at that epoch. */

@@ -72,6 +72,13 @@ export async function hasEnded(host: AdmissionHost, table: LeaseTable, client: U
   }
 }
 
+/** Resolves when each client has returned its leases or no longer trusts them, so that its next operation sends a request. */
+export async function recallAll({ clock }: AdmissionHost, table: LeaseTable): Promise<void> {
+  const sessions = table.recallAll();
+  const endMs = clock.monotonicMs() + SESSION_VALID_MS;
+  while (sessions.some(({ recalls }) => recalls.size > 0) && clock.monotonicMs() < endMs) await table.changed(CHECK_MS);
+}
+
 function blockersOf(table: LeaseTable, caller: Caller, accesses: readonly Access[]): Set<Session> | undefined {
   let all: Set<Session> | undefined;
   for (const { key, keep } of accesses) for (const session of table.blockers(caller, key, keep) ?? []) (all ??= new Set()).add(session);

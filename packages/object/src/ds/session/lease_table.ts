@@ -219,6 +219,17 @@ export class LeaseTable {
     });
   }
 
+  /** Leases of single dkeys stay shared: one of them keeps a client's locks valid while it cannot write. Returns the sessions to wait for. */
+  recallAll(): Session[] {
+    for (const { grants } of this.sessions.values()) {
+      for (const grant of grants) {
+        const keep = grant.leased.key.dkey ? LeaseLevel.SHARED : LeaseLevel.NONE;
+        if (grant.level > keep) this.recall(grant, keep);
+      }
+    }
+    return [...this.sessions.values()].filter(({ recalls }) => recalls.size > 0);
+  }
+
   sessionsOf(client: Uuid): Session[] {
     return [...this.sessions.values()].filter(({ caller }) => caller.dtiClient === client);
   }

@@ -54,7 +54,9 @@ export async function serveAcquire(
   const sessions = target.sessions.find(head.container);
   const session = sessions?.table.find(head, input.instance);
   const insists = (head.flags & ObjFlag.INSISTS) !== 0;
-  const levels = sessions ? await acquire(sessions, sessions.table, head, session, objects, input.level as LeaseLevel, insists) : [];
+  // Nothing may be buffered that cannot be stored.
+  const level = Math.min(input.level, admitted.handle.standing === 'readOnly' ? LeaseLevel.SHARED : LeaseLevel.EXCLUSIVE) as LeaseLevel;
+  const levels = sessions ? await acquire(sessions, sessions.table, head, session, objects, level, insists) : [];
   const { container, uncleanSince } = admitted.handle;
   // Whether an object of an unclean container may be read is decided per request.
   const states = await Promise.all(

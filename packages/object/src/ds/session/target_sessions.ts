@@ -3,7 +3,7 @@ import type { DsContHandle } from '@daos/container/ds';
 import { systemClock, type Clock } from '@daos/gurt';
 
 import { LeaseLevel, ObjFlag, SESSION_VALID_MS, type ObjHead } from '../../rpc.js';
-import { admit, type Access, type AdmissionHost } from './admission.js';
+import { admit, recallAll, type Access, type AdmissionHost } from './admission.js';
 import { LeaseTable, type LeaseKey } from './lease_table.js';
 
 /** Its timers do not keep a stopping engine alive. */
@@ -31,6 +31,7 @@ export interface SessionsHost {
 export class TargetSessions {
   private readonly containers = new Map<Uuid, ContainerSessions>();
   private starting: Promise<void> | undefined;
+  private rewriteChanges = 0;
 
   constructor(private readonly host: SessionsHost) {}
 
@@ -78,13 +79,29 @@ export class TargetSessions {
   }
 
   /** Runs a modification when no other client holds a lease on what it writes, or an exclusive one on what it has read. */
-  async admitWrite<T>(head: ObjHead, writes: readonly LeaseKey[], reads: readonly LeaseKey[], proceed: () => Promise<T>): Promise<T> {
+  async admitWrite<T>(head: ObjHead, writes: readonly LeaseKey[], reads: readonly LeaseKey[], run: () => Promise<T>): Promise<T> {
+    const { rewriteChanges } = this;
+    const proceed = (): Promise<T> => {
+      if (rewriteChanges === this.rewriteChanges) return run();
+      throw new DaosError('AGAIN', 'a rollback or restore has begun or ended while the modification was waiting');
+    };
     if (this.starting) await this.starting;
     const sessions = this.find(head.container);
     if (!sessions) return proceed();
     const accesses: Access[] = writes.map((key) => ({ key, keep: LeaseLevel.NONE }));
     for (const key of reads) accesses.push({ key, keep: LeaseLevel.SHARED });
     return admit(sessions, sessions.table, head, accesses, proceed);
+  }
+
+  /** The modifications that are waiting in `admitWrite` have to be admitted again. */
+  rewriteChanging(): void {
+    this.rewriteChanges++;
+  }
+
+  /** Under a lease that outlived a rewrite, a client would buffer new changes in a generation that has ended. */
+  async frozen(container: Uuid): Promise<void> {
+    const sessions = this.find(container);
+    if (sessions) await recallAll(sessions, sessions.table);
   }
 
   /** DER_EP_RO for a modification that depends on a session which has ended; undefined for any other. */

@@ -29,6 +29,7 @@ const SERVICE_OPS = new Map([
   ['CONT_CREATE', { name: 'cont_create', description: `${SUCCESSFUL} create operations` }],
   ['CONT_OPEN', { name: 'cont_open', description: `${SUCCESSFUL} open operations` }],
   ['CONT_OPEN_BYLABEL', { name: 'cont_open', description: `${SUCCESSFUL} open operations` }],
+  ['CONT_OPEN_RECONNECTING', { name: 'cont_open', description: `${SUCCESSFUL} open operations` }],
   ['CONT_OPEN_CELLS', { name: 'cont_open', description: `${SUCCESSFUL} open operations` }],
   ['CONT_CLOSE', { name: 'cont_close', description: `${SUCCESSFUL} close operations` }],
   ['CONT_QUERY', { name: 'cont_query', description: `${SUCCESSFUL} query operations` }],
