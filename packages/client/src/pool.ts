@@ -36,7 +36,9 @@ export class ClientPool implements Pool {
 
   async query(options?: OpOptions): Promise<PoolInfo> {
     this.check();
-    return infoOf(await this.dc.query(options));
+    const found = await this.dc.query(options);
+    const map = this.dc.map.version < found.mapVersion ? await this.dc.refreshMap(options) : this.dc.map;
+    return { ...infoOf(found), servingRanks: map.servingRanks() };
   }
 
   async queryTarget(rank: number, target: number, options?: OpOptions): Promise<PoolTargetInfo> {

@@ -339,7 +339,9 @@ export interface PoolInfo {
   readonly serviceRanks: readonly number[];
   readonly enabledRanks: readonly number[];
   readonly disabledRanks?: readonly number[];
-  /** Enabled ranks that do not respond. */
+  /** Ranks of which any target serves. One excluded target is enough to list a rank as disabled. */
+  readonly servingRanks?: readonly number[];
+  /** Serving ranks that do not respond. */
   readonly deadRanks?: readonly number[];
   readonly state: string;
   readonly rebuildState: 'idle' | 'busy' | 'done';

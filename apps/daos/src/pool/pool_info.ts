@@ -14,7 +14,7 @@ export function poolInfoOf(found: ClientPoolInfo, shown: { healthOnly?: boolean;
     label: found.label ?? '',
     totalTargets: found.targetCount,
     activeTargets: found.activeTargetCount,
-    totalEngines: found.enabledRanks.length,
+    totalEngines: found.enabledRanks.length + (found.disabledRanks?.length ?? 0),
     disabledTargets: found.disabledTargetCount,
     version: found.mapVersion,
     serviceLeader: found.leaderRank,

@@ -43,9 +43,9 @@ async function notesOnStorage(client: ControlClient, id: string): Promise<string
   const { members } = await systemQuery(client, { stateMask: memberStateBit('Joined') }, { timeoutMs: NOTES_TIMEOUT_MS });
   const explained = members.filter(({ info }) => info !== '');
   if (explained.length === 0) return '';
-  const { enabledRanks } = await poolQuery(client, id, ['enabled_engines']);
+  const { enabledRanks, disabledRanks } = await poolQuery(client, id, ['enabled_engines', 'disabled_engines']);
   return explained
-    .filter(({ rank }) => enabledRanks?.has(rank))
+    .filter(({ rank }) => enabledRanks?.has(rank) || disabledRanks?.has(rank))
     .map(({ rank, info }) => `- Rank ${rank} ${info}\n`)
     .join('');
 }

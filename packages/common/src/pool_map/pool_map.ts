@@ -1,6 +1,7 @@
 import { DaosError } from '../error.js';
 import { COMPONENT_BYTES, ComponentStatus, ComponentType, componentRead, componentWrite, type PoolComponent } from './pool_component.js';
 import { invalidMap, poolTree, type PoolDomain, type PoolTarget } from './pool_map_tree.js';
+import { isInService, isServing } from './target_status.js';
 
 export type { PoolDomain, PoolTarget } from './pool_map_tree.js';
 
@@ -149,19 +150,41 @@ export class PoolMap {
     return [...this.rankDomains.keys()];
   }
 
-  /** Ranks all of whose targets serve (UP, UPIN or DRAIN), in map order. */
-  enabledRanks(): number[] {
-    const serving = ComponentStatus.UP | ComponentStatus.UPIN | ComponentStatus.DRAIN;
-    const enabled = (domain: PoolDomain): boolean => this.targetsOf(domain).every((target) => (target.status & serving) !== 0);
-    return [...this.rankDomains.values()].filter(enabled).map((domain) => domain.id);
+  /** Empty for an unknown rank. */
+  targetsOfRank(rank: number): readonly PoolTarget[] {
+    const domain = this.rankDomains.get(rank);
+    return domain ? this.targetsOf(domain) : [];
+  }
+
+  /** Targets that receive writes (UP, UPIN or DRAIN), in map order. */
+  servingTargets(): PoolTarget[] {
+    return this.targets.filter(isServing);
+  }
+
+  /** Serving targets that have all of their data (UPIN or DRAIN), in map order. */
+  targetsInService(): PoolTarget[] {
+    return this.targets.filter(isInService);
+  }
+
+  hasServingTarget(rank: number): boolean {
+    return this.targetsOfRank(rank).some(isServing);
+  }
+
+  hasTargetInService(rank: number): boolean {
+    return this.targetsOfRank(rank).some(isInService);
   }
 
   /** Ranks of which any target serves, in map order: one with a faulty device is disabled, but still reads and writes. */
   servingRanks(): number[] {
-    const serving = ComponentStatus.UP | ComponentStatus.UPIN | ComponentStatus.DRAIN;
-    return [...new Set(this.targetsByStatus(serving).map(({ rank }) => rank))];
+    return this.ranks().filter((rank) => this.hasServingTarget(rank));
   }
 
+  /** Ranks all of whose targets serve, in map order. For display: targets fail one by one, so decisions take `servingRanks`. */
+  enabledRanks(): number[] {
+    return this.ranks().filter((rank) => this.targetsOfRank(rank).every(isServing));
+  }
+
+  /** The complement of `enabledRanks`. */
   disabledRanks(): number[] {
     const enabled = new Set(this.enabledRanks());
     return this.ranks().filter((rank) => !enabled.has(rank));

@@ -22,8 +22,7 @@ export function poolMapFailedTargetsOfRank(map: PoolMap, rank: number): PoolTarg
 
 /** Targets of a rank with a status in the mask, by index; empty for an unknown rank. */
 export function poolMapTargetsOfRank(map: PoolMap, rank: number, mask: number): PoolTarget[] {
-  const domain = map.rankDomain(rank);
-  return domain ? map.targetsOf(domain).filter((target) => (target.status & mask) !== 0) : [];
+  return map.targetsOfRank(rank).filter((target) => (target.status & mask) !== 0);
 }
 
 /**

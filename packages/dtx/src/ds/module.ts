@@ -1,4 +1,4 @@
-import { ComponentStatus } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 import { dsContOnOpen } from '@daos/container/ds';
 import { tlsKey, TlsTag, type EngineModule, type TargetXstream, type Xstream } from '@daos/engine';
 import { checkServer, dsPoolChildLookup, POOL_CHILDREN, POOL_SYSTEM } from '@daos/pool/ds';
@@ -9,7 +9,6 @@ import { DtxMetrics } from './metrics.js';
 import { startReports } from './report.js';
 import { IN_SERVICE, MEMBERS, TargetHost, type InServiceArgs } from './target_host.js';
 
-const { UPIN, DRAIN } = ComponentStatus;
 const DTX = tlsKey<Dtx>('dtx', TlsTag.TGT);
 
 /** The transactions of this target xstream. */
@@ -68,15 +67,10 @@ export const dtxModule: EngineModule = {
     }
     xs.operation(IN_SERVICE, ({ pool, participants }: InServiceArgs) => {
       const { map } = xs.tls(POOL_SYSTEM).lookup(pool);
-      const serves = (rank: number, target: number): boolean => ((map?.targetOf(rank, target)?.status ?? 0) & (UPIN | DRAIN)) !== 0;
-      return map ? participants.filter(({ rank, target }) => serves(rank, target)) : participants;
+      return map ? participants.filter(({ rank, target }) => isInService(map.targetOf(rank, target))) : participants;
     });
     xs.operation(MEMBERS, (pool: string) => {
-      const targets =
-        xs
-          .tls(POOL_SYSTEM)
-          .lookup(pool)
-          .map?.targetsByStatus(UPIN | DRAIN) ?? [];
+      const targets = xs.tls(POOL_SYSTEM).lookup(pool).map?.targetsInService() ?? [];
       return targets.map(({ rank, index, inOutVersion }) => ({ rank, target: index, shard: 0, since: inOutVersion }));
     });
     return {};

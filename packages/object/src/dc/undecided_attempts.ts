@@ -1,5 +1,6 @@
 import { targetTag, type CallResult, type Endpoint } from '@daos/cart';
-import { ComponentStatus, DaosError, isDaosError, type Epoch, type PoolMap } from '@daos/common';
+import { DaosError, isDaosError, type Epoch, type PoolMap } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_OUTCOME, Outcome, type ObjHead, type ObjOutcome } from '../rpc.js';
@@ -68,7 +69,7 @@ function endpointsOf(triples: readonly number[]): Endpoint[] {
 
 function hasServedSince(map: PoolMap, { rank, tag }: Endpoint, version: number): boolean {
   const target = map.targetOf(rank, tag - targetTag(0));
-  return target !== undefined && (target.status & (ComponentStatus.UPIN | ComponentStatus.DRAIN)) !== 0 && target.inOutVersion <= version;
+  return target !== undefined && isInService(target) && target.inOutVersion <= version;
 }
 
 /** Nothing commits without the vote of a witness, and one that has the client's pool map refuses the attempts of older maps. */

@@ -173,10 +173,10 @@ function unlessFull(error: unknown): void {
 
 /** Every request depends on the keys, so they are replicated even in a pool whose containers have no redundancy by default. */
 async function redundancyOf(pool: Pool): Promise<PropValues> {
-  const [[factor], { enabledRanks }] = await Promise.all([pool.getProps(['rd_fac']), pool.query()]);
+  const [[factor], { servingRanks = [] }] = await Promise.all([pool.getProps(['rd_fac']), pool.query()]);
   return Number(factor?.value) > 0
     ? {}
-    : { rd_lvl: 'rank', rd_fac: String(Math.min(Math.max(enabledRanks.length - 1, 0), REDUNDANCY_FACTOR_MAX)) };
+    : { rd_lvl: 'rank', rd_fac: String(Math.min(Math.max(servingRanks.length - 1, 0), REDUNDANCY_FACTOR_MAX)) };
 }
 
 export function decodeAccessKey(id: string, text: string): AccessKey {

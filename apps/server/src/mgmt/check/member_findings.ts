@@ -1,11 +1,12 @@
 import { ComponentStatus, poolMapExclude } from '@daos/common';
+import { isServing } from '@daos/common/internal';
 import { CheckInconsistAction as Action, CheckInconsistClass as Class, CheckScanPhase } from '@daos/proto/chk/chk';
 
 import { shardSize, type PoolEvidence, type ServiceView } from './evidence.js';
 import { IGNORE, encodeMap, storeMap, type Choice, type Finding, type RepairStep } from './finding.js';
 
 const phase = CheckScanPhase.CSP_POOL_MBS;
-const { UP, UPIN, DRAIN, DOWN, DOWNOUT } = ComponentStatus;
+const { UPIN, DOWN, DOWNOUT } = ComponentStatus;
 
 /** Pass 2: compares the pool map with the storage of the ranks. */
 export function memberFindings(evidence: PoolEvidence, service: ServiceView): Finding[] {
@@ -50,7 +51,7 @@ function damagedMap({ clues }: PoolEvidence, service: ServiceView, rank: number)
 
 /** An excluded rank can have the only copy of objects without redundancy, and reintegration uses its data. */
 function excludedRank({ clues }: PoolEvidence, { map, members }: ServiceView, rank: number): Finding[] {
-  const statuses = map.targets.filter((target) => target.rank === rank).map(({ status }) => status);
+  const statuses = map.targetsOfRank(rank).map(({ status }) => status);
   if (!clues.get(rank)?.containers.length || statuses.some((status) => status !== DOWN && status !== DOWNOUT)) return [];
   const isUnused = !statuses.includes(DOWN) && !members.includes(rank);
   return [
@@ -69,7 +70,7 @@ function missingShards(evidence: PoolEvidence, service: ServiceView, rank: numbe
   const { map, voters } = service;
   const clue = evidence.clues.get(rank);
   const lost = map.targets.filter((target) => target.rank === rank && !clue?.shards[target.index]?.size);
-  const active = lost.filter(({ status }) => (status & (UP | UPIN | DRAIN)) !== 0);
+  const active = lost.filter(isServing);
   if ((clue ? lost : active).length === 0) return [];
   const targets = lost.map(({ index }) => index);
   const damage = targets.flatMap((index) => clue?.shards[index]?.damage ?? [])[0];

@@ -8,6 +8,7 @@ import { isAvailable } from '../../system/member.js';
 import { readProperty } from '../../system/properties.js';
 import { isRetired } from '../../system/retired_ranks.js';
 import { forwardToPool } from './forward.js';
+import { servingInPart } from './ranks_in_use.js';
 import { explainingRollback } from './rollback.js';
 
 const DISABLED_RANKS = POOL_QUERY_BITS.disabled_engines;
@@ -29,11 +30,20 @@ export function queryPool(context: ServerContext): UnaryHandler<PoolQueryReq, Po
     const { rebuild } = response;
     // The pool still counts a rank in that was not excluded from it: its data have a replica less all the same. Of those that were, it knows itself.
     const disabled = RankSet.parse(response.disabledRanks);
-    const missing = (state.poolByUuid(response.uuid)?.ranks ?? []).filter((rank) => {
-      if (disabled.has(rank) || isRetired(state, rank)) return false;
+    const pool = state.poolByUuid(response.uuid);
+    const stopped = (pool?.ranks ?? []).filter((rank) => {
+      if (isRetired(state, rank)) return false;
       const member = state.memberByRank(rank);
       return member === undefined || !isAvailable(member);
     });
+    const inPart = pool
+      ? await servingInPart(
+          context,
+          pool,
+          stopped.filter((rank) => disabled.has(rank)),
+        )
+      : [];
+    const missing = stopped.filter((rank) => !disabled.has(rank) || inPart.includes(rank));
     const dead = new RankSet([...RankSet.parse(response.deadRanks), ...missing]);
     return {
       ...response,

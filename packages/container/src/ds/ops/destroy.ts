@@ -34,8 +34,9 @@ export function contDestroy(service: ContService, op: OpId, params: DestroyParam
         await mark(service, tx, container, params.force);
       }
       failPoint(FailId.CONT_DESTROY_FAIL_CORPC, 'TIMEDOUT', `removing container ${container} from the targets`);
-      const away = await service.host.destroy(service.pool.map.enabledRanks(), service.pool.uuid, container);
-      await service.leftovers.add(tx, container, [...away, ...service.pool.map.disabledRanks()]);
+      const { map, uuid } = service.pool;
+      const away = await service.host.destroy(map.servingRanks(), uuid, container);
+      await service.leftovers.add(tx, container, [...away, ...map.ranks().filter((rank) => !map.hasServingTarget(rank))]);
       failPoint(FailId.CONT_DESTROY_FAIL_POST, 'NOMEM', `removing the metadata of container ${container}`);
       removeMetadata(service, tx, container);
       service.quotas.forget(container);

@@ -1,4 +1,4 @@
-import { ComponentStatus, ContProp, DaosError, isDaosError, type Uuid } from '@daos/common';
+import { ContProp, DaosError, isDaosError, type Uuid } from '@daos/common';
 import { Upkeep, getLogger, telemetry } from '@daos/gurt';
 import type { PoolContainer } from '@daos/pool/rpc';
 import type { RdbTx } from '@daos/rdb';
@@ -11,8 +11,6 @@ import { NO_USAGE, freeOfQuota, freeOfTotalQuota, hasLimits, type ContQuota, typ
 /** The metrics are at most this old. It also repairs what a target has missed of a changed quota. */
 const REFRESH_MS = 60_000;
 const CONTAINERS_PER_RPC = 1024;
-/** A target that is being filled holds copies of what these still have. */
-const COUNTED = ComponentStatus.UPIN | ComponentStatus.DRAIN;
 const log = getLogger('cont');
 
 /** The leader's part of quotas. Every reply rests on figures that it has collected after the request arrived. */
@@ -81,7 +79,7 @@ export class ContQuotas {
       service.checkExists(tx, container);
       return { ...contQuota(tx, container), cellRecords: Number(contNumber(tx, container, ContProp.EC_CELL_SZ)) };
     });
-    const targetCount = Math.max(1, service.pool.map.targetsByStatus(COUNTED | ComponentStatus.UP).length);
+    const targetCount = Math.max(1, service.pool.map.servingTargets().length);
     const stateOf = ([report = NO_USAGE]: UsageReport[]): QuotaState => ({ ...quota, ...report, targetCount, cellRecords });
     const state = stateOf(hasLimits(quota) ? await this.collect([quota], UsageEffort.ESTIMATE) : []);
     const isAtTotal = freeOfTotalQuota(state) <= 0;
@@ -91,7 +89,7 @@ export class ContQuotas {
   private async collect(quotas: readonly ContQuota[], effort: number, wantsReclaim = false): Promise<UsageReport[]> {
     const { pool, host } = this.service;
     const targets = new Map(this.service.ranks().map((rank): [number, number[]] => [rank, []]));
-    for (const { rank, index } of pool.map.targetsByStatus(COUNTED)) targets.get(rank)?.push(index);
+    for (const { rank, index } of pool.map.targetsInService()) targets.get(rank)?.push(index);
     const containers = quotas.map((quota) => ({ usedBytes: 0, retainedBytes: 0, ...this.published.get(quota.uuid), ...quota }));
     const all = await host.usage(targets, { pool: pool.uuid, effort, wantsReclaim, containers }).catch((error: unknown) => {
       if (!isDaosError(error, 'UNREG')) throw error;

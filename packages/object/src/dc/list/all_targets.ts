@@ -1,5 +1,6 @@
 import { targetTag, type CallResult, type RpcDef } from '@daos/cart';
 import { ComponentStatus, DaosError, Retry, type Epoch, type PoolDomain, type PoolTarget } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
 import { PAGE_ITEMS_MAX, type ObjAnswer, type ObjEnumerateIn } from '../../rpc.js';
@@ -8,7 +9,6 @@ import { OPERATION_TIMEOUT_MS, callRetrying, type ObjOptions, type ShardTarget }
 
 /** A listing starts over when the pool map changes under it; a membership change takes two maps. */
 const PASSES_MAX = 8;
-const READABLE = ComponentStatus.UPIN | ComponentStatus.DRAIN;
 /** What these should hold is elsewhere, or not all here yet. */
 const INCOMPLETE = ComponentStatus.UP | ComponentStatus.DOWN;
 /** How long a target is waited for when others know its objects as well. */
@@ -88,7 +88,7 @@ async function* listPages<Page extends AnyPage>(cont: DcCont, listing: TargetLis
   const lost = new LostDomains(cont);
   const { targets, version } = cont.pool.map;
   for (const target of targets) {
-    if ((target.status & READABLE) === 0 || lost.covers(target)) continue;
+    if (!isInService(target) || lost.covers(target)) continue;
     let anchor: Uint8Array | undefined;
     do {
       if (cont.pool.map.version !== version) return;

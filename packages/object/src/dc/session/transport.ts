@@ -1,5 +1,6 @@
 import { targetTag, type RpcCaller, type RpcDef } from '@daos/cart';
-import { ComponentStatus, DaosError, Retry, isDaosError, objectIdClass, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { DaosError, Retry, isDaosError, objectIdClass, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 import { systemClock } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
@@ -83,8 +84,8 @@ class CartTransport implements SessionTransport {
 
   isExcluded(id: number): boolean {
     const { rank, target } = placeOf(id);
-    const status = this.cont.pool.map.targetOf(rank, target)?.status ?? ComponentStatus.DOWNOUT;
-    return status === ComponentStatus.DOWN || status === ComponentStatus.DOWNOUT;
+    const found = this.cont.pool.map.targetOf(rank, target);
+    return !found || isExcluded(found);
   }
 
   poll(target: number, since: Epoch, request: SessionPoll): Promise<SessionPolled> {

@@ -1,7 +1,7 @@
 import type { PoolMap } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 
 import type { Doubt, RankReport } from '../../lease_rpc.js';
-import { isServing } from '../health/tolerance.js';
 
 export interface DoubtList {
   readonly count: number;
@@ -10,7 +10,7 @@ export interface DoubtList {
 
 /** The transactions that the ranks report in doubt, the oldest first. A rank without a report is silent. */
 export function listDoubts(map: PoolMap, reports: ReadonlyMap<number, RankReport>): DoubtList {
-  const serving = new Set(map.targets.filter(isServing).map(({ rank }) => rank));
+  const serving = new Set(map.targets.filter(isInService).map(({ rank }) => rank));
   const reasonOf = ({ ranks }: Doubt): string => {
     for (const rank of ranks) {
       const report = reports.get(rank);

@@ -1,4 +1,5 @@
 import { ComponentStatus, DaosError } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 
 import { rebuildIsStopped, type PoolHealth, type PoolProblem, type PoolRebuildStatus } from '../../types.js';
 import { isOutAfterFailure, type RankReturn } from '../membership/return_plan.js';
@@ -6,7 +7,6 @@ import type { ContainerState } from '../service/container_state.js';
 import {
   containerTolerance,
   isDegraded,
-  isServing,
   lacksReplicas,
   quorumTolerance,
   serviceTolerance,
@@ -82,7 +82,7 @@ function expiringCertificates({ management }: HealthFacts): PoolProblem[] {
 }
 
 function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {
-  const ranks = deadRanks.filter((rank) => map.targets.some((target) => target.rank === rank && isServing(target)));
+  const ranks = deadRanks.filter((rank) => map.hasTargetInService(rank));
   if (ranks.length === 0) return [];
   const list = ranks.join(',');
   const text = `rank ${list} does not respond; if it is lost for good: dmg pool exclude --force --ranks=${list} ${name}`;
@@ -135,9 +135,8 @@ function queuedRanks({ returns, name }: HealthFacts): PoolProblem[] {
 function excludedRanks(facts: HealthFacts): PoolProblem[] {
   const { map, returns, containers, isAlive, name, retiredRanks = [] } = facts;
   if (!isDegraded(facts) && !containers.some(({ unclean }) => unclean)) return [];
-  const out = map.targetsByStatus(ComponentStatus.DOWN | ComponentStatus.DOWNOUT).filter(({ rank }) => !retiredRanks.includes(rank));
+  const out = map.targets.filter(isExcluded).filter(({ rank }) => !retiredRanks.includes(rank));
   const ranks = [...new Set(out.map(({ rank }) => rank))].filter((rank) => !returns.some((entry) => entry.rank === rank));
-  const serving = map.servingRanks();
   const inPart = (rank: number): PoolProblem => {
     const targets = out.flatMap((target) => (target.rank === rank ? target.index : [])).join();
     return {
@@ -146,7 +145,7 @@ function excludedRanks(facts: HealthFacts): PoolProblem[] {
     };
   };
   return ranks.map((rank) =>
-    serving.includes(rank) && isAlive(rank)
+    map.hasServingTarget(rank) && isAlive(rank)
       ? inPart(rank)
       : {
           text: `rank ${rank} is excluded until an administrator reintegrates it${isAlive(rank) ? '' : ', and is not running'}`,
@@ -224,7 +223,7 @@ function shortfalls(facts: HealthFacts): PoolProblem[] {
   const problems: PoolProblem[] = [];
   if (failures < expected) {
     const text = `the pool service, on rank ${facts.serviceRanks}, tolerates ${failures} failures instead of ${expected}`;
-    const hasRanks = quorumTolerance(facts.map.enabledRanks().length, 0) >= expected;
+    const hasRanks = quorumTolerance(facts.map.servingRanks().length, 0) >= expected;
     problems.push(hasRanks ? { text: `${text} until it has added replicas`, command: `dmg pool query ${facts.name}` } : { text, command });
   }
   if (weakened.length > 0) {

@@ -4,11 +4,11 @@ import type { RdbTx } from '@daos/rdb';
 import { poolRetiredRanks } from '../membership/retirement.js';
 import { poolPropNumber } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
-import { isServing, type ToleranceFacts } from './tolerance.js';
+import { type ToleranceFacts } from './tolerance.js';
 
 /** Ranks with targets in service or a replica of the pool service, in ascending order. */
 export function ranksInUse(service: PoolService): number[] {
-  const serving = service.map.targets.filter(isServing).map(({ rank }) => rank);
+  const serving = service.map.targetsInService().map(({ rank }) => rank);
   return [...new Set([...serving, ...service.serviceRanks()])].sort((a, b) => a - b);
 }
 

@@ -1,4 +1,5 @@
 import { ComponentFlag, ComponentStatus, type PoolMap, type PoolTarget } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 
 import type { IdleReplicas } from '../replicas/idle_replicas.js';
 import type { ContainerState } from '../service/container_state.js';
@@ -17,7 +18,7 @@ export interface ToleranceFacts {
   readonly containers: readonly ContainerState[];
 }
 
-const { NEW, UP, UPIN, DRAIN, DOWN } = ComponentStatus;
+const { NEW, UP, DOWN } = ComponentStatus;
 
 /** Further replicas that a Raft group may lose; negative when it has no quorum. */
 export function quorumTolerance(replicas: number, down: number): number {
@@ -40,14 +41,14 @@ export function serviceToleranceExpected({ map, serviceFactor, containers, retir
 /** Further fault domains that a container may lose; -1 when some of its data is unavailable already. */
 export function containerTolerance({ map, deadRanks }: Pick<ToleranceFacts, 'map' | 'deadRanks'>, container: ContainerState): number {
   if (container.unclean) return -1;
-  const isDead = (target: PoolTarget): boolean => isServing(target) && deadRanks.includes(target.rank);
+  const isDead = (target: PoolTarget): boolean => isInService(target) && deadRanks.includes(target.rank);
   const isExposed = (target: PoolTarget): boolean => isDead(target) || isMissing(target);
   const isNew = (target: PoolTarget): boolean => isDead(target) || (isMissing(target) && target.failSeq > container.healthyVersion);
   const domains = domainsOf(map, container);
   const failed = domains.filter((targets) => targets.some(isExposed)).length;
   // Failures from before the container was last healthy use up its redundancy, but only a new one makes it unavailable.
   const exposed = map.targets.some(isNew) ? failed : Math.min(failed, container.tolerance);
-  const serving = domains.filter((targets) => targets.some((target) => isServing(target) && !isDead(target))).length;
+  const serving = domains.filter((targets) => targets.some((target) => isInService(target) && !isDead(target))).length;
   return Math.max(-1, Math.min(container.tolerance - exposed, serving - 1));
 }
 
@@ -70,22 +71,12 @@ export function weakenedContainers(facts: ToleranceFacts): ContainerState[] {
 
 /** Data awaits a rebuild or a dead rank. */
 export function lacksReplicas({ map, deadRanks }: ToleranceFacts): boolean {
-  return map.targets.some((target) => isMissing(target) || (isServing(target) && deadRanks.includes(target.rank)));
+  return map.targets.some((target) => isMissing(target) || (isInService(target) && deadRanks.includes(target.rank)));
 }
 
 /** Even after its rebuild, a pool is degraded while its remaining ranks are too few for the redundancy that it had. */
 export function isDegraded(facts: ToleranceFacts): boolean {
   return lacksReplicas(facts) || serviceTolerance(facts) < serviceToleranceExpected(facts) || weakenedContainers(facts).length > 0;
-}
-
-export function isServing({ status }: PoolTarget): boolean {
-  return (status & (UPIN | DRAIN)) !== 0;
-}
-
-/** Some target of the rank serves. */
-export function isInService(map: PoolMap, rank: number): boolean {
-  const domain = map.rankDomain(rank);
-  return domain !== undefined && map.targetsOf(domain).some(isServing);
 }
 
 /** False until the extension that adds a target has finished. */

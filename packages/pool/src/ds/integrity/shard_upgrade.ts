@@ -16,7 +16,7 @@ const CALL_TIMEOUT_MS = 15_000;
 const log = getLogger('pool');
 
 /**
- * Has the enabled ranks of a pool upgrade their shards' layout. Each shard is upgraded atomically, and a repeated call continues with the
+ * Has the serving ranks of a pool upgrade their shards' layout. Each shard is upgraded atomically, and a repeated call continues with the
  * others. DER_AGAIN while some are still being rewritten, DER_NOTSUPPORTED for a rank of an older release.
  */
 export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }: PoolService): Promise<void> {
@@ -28,16 +28,17 @@ export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }:
       throw isDaosError(error, 'UNREG') ? new DaosError('NOTSUPPORTED', `rank ${rank} runs an older release: upgrade its server`) : error;
     }
   };
-  const outcomes = await Promise.allSettled(map.enabledRanks().map(upgradeRank));
+  const outcomes = await Promise.allSettled(map.servingRanks().map(upgradeRank));
   const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
   if (errors.length > 0) throw errors.find((error) => !isDaosError(error, 'AGAIN')) ?? errors[0];
 }
 
 /** The upgrade outlives the request that has started it. Its outcome is kept for the next request. */
-export function serveShardUpgrade({ caller, xs }: PoolSystem): void {
+export function serveShardUpgrade(system: PoolSystem): void {
+  const { caller, xs } = system;
   const running = new Map<Uuid, Promise<unknown>>();
   caller.handle(POOL_TGT_UPGRADE, async ({ input: { pool } }) => {
-    const upgrade = running.get(pool) ?? xs.onTargets(UPGRADE_SHARD, pool);
+    const upgrade = running.get(pool) ?? xs.onTargets(UPGRADE_SHARD, pool, system.targetsOf(pool));
     running.set(pool, upgrade);
     const ended = new AbortController();
     void Promise.allSettled([upgrade]).then(() => ended.abort());

@@ -87,7 +87,7 @@ export class LeaseGrantor {
   /** A silent rank holds it back with its last report, for as long as it is in the pool. */
   private horizonOf({ map, nowMs }: GrantorView): Epoch {
     if (this.horizon.version !== map.version || nowMs - this.horizon.atMs >= RENEW_MS) {
-      const ranks = ranksOf(map.targets.filter((target) => leftAt(target) === Infinity));
+      const ranks = map.servingRanks();
       const epochs = ranks.map((rank) => this.holders.get(rank)?.oldestOpen ?? 0n);
       this.horizon = { epoch: epochs.reduce((a, b) => (a < b ? a : b), epochs[0] ?? 0n), version: map.version, atMs: nowMs };
     }

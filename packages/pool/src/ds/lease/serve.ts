@@ -11,7 +11,6 @@ import {
   POOL_REPORT_FAILURE,
 } from '../../lease_rpc.js';
 import { poolLeave } from '../faults/leave.js';
-import { isInService } from '../health/tolerance.js';
 import { poolHandle } from '../ops/handles.js';
 import { checkServer, servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
@@ -28,7 +27,7 @@ export function serveLeases(system: PoolSystem): void {
     const { lease, map } = system.lookup(pool);
     const rank = senderOf(POOL_LEASE_MUTUAL.name, request);
     // An excluded rank is refilled anyway, so what it remembers must not stop the service.
-    if (map && isInService(map, rank)) lease.judge(witnessed);
+    if (map && map.hasTargetInService(rank)) lease.judge(witnessed);
     const reply = lease.grant(rank, renewal, wantsMap);
     return { ...reply, output: { ...reply.output, mark: lease.history.mark, isDiverged: lease.hasDivergedFrom(rank, remembered) } };
   });

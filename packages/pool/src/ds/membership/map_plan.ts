@@ -5,11 +5,11 @@ import {
   poolMapExclude,
   poolMapExtend,
   poolMapFailureGuard,
-  poolMapTargetsOfRank,
   poolMapUpdate,
   type PoolMap,
   type PoolTarget,
 } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 
 import type { RankTargets } from '../../membership_rpc.js';
 import type { AbsenceKind } from './rebuild_hold.js';
@@ -50,9 +50,6 @@ export interface MapPlan {
   readonly rebuildVersion: number;
 }
 
-const OUT = ComponentStatus.DOWN | ComponentStatus.DOWNOUT;
-const ANY_STATUS = Object.values(ComponentStatus).reduce((mask: number, bit) => mask | bit, 0);
-
 /** Operations after which data moves. */
 const MOVING: readonly MapOp[] = [MapOp.EXCLUDE, MapOp.DRAIN, MapOp.REINT, MapOp.EXTEND];
 const LEAVING: readonly MapOp[] = [MapOp.EXCLUDE, MapOp.DRAIN];
@@ -74,8 +71,8 @@ export function planTargetsChange(map: PoolMap, change: TargetsChange, rules: Ma
 
 /** Data have to be somewhere, and to have somewhere to go: a pool keeps a target that serves and one that stays. */
 function checkHasPlaces(map: PoolMap): void {
-  const { UP, UPIN, DRAIN } = ComponentStatus;
-  if (map.targetsByStatus(UPIN | DRAIN).length > 0 && map.targetsByStatus(UPIN | UP).length > 0) return;
+  const { UP, UPIN } = ComponentStatus;
+  if (map.targetsInService().length > 0 && map.targetsByStatus(UPIN | UP).length > 0) return;
   throw new DaosError('INVAL', 'the pool would have no target left for its data');
 }
 
@@ -114,7 +111,7 @@ function apply(map: PoolMap, op: MapOp, ids: readonly number[], source: MapChang
 function checkMissedNothing(map: PoolMap, ids: readonly number[], readOnlyVersion: number): void {
   for (const id of ids) {
     const target = map.targetById(id);
-    if (!target || (target.status & OUT) === 0 || target.failSeq > readOnlyVersion) continue;
+    if (!target || !isExcluded(target) || target.failSeq > readOnlyVersion) continue;
     throw new DaosError(
       'NO_PERM',
       `rank ${target.rank} missed writes made before the pool was set to reintegration:no_data_sync; set reintegration:data_sync to ` +
@@ -128,8 +125,8 @@ export function namedTargets(map: PoolMap, { targets, source }: Pick<TargetsChan
   return targets.flatMap((address) => targetsAt(map, address, source));
 }
 
-function targetsAt(map: PoolMap, { rank, targets = [] }: RankTargets, source: MapChangeSource): PoolTarget[] {
-  const known = poolMapTargetsOfRank(map, rank, ANY_STATUS);
+function targetsAt(map: PoolMap, { rank, targets = [] }: RankTargets, source: MapChangeSource): readonly PoolTarget[] {
+  const known = map.targetsOfRank(rank);
   if (known.length === 0) {
     if (source === 'detection') return [];
     throw new DaosError('NONEXIST', `rank ${rank} is not in the pool`);

@@ -77,7 +77,7 @@ function record(service: PoolService, ranks: readonly number[], isDryRun: boolea
 
 /** Why a pool still needs a rank, with the remedy. */
 export function retirementObstacle({ name, map, serviceRanks, deadRanks, containers }: RetirementFacts, rank: number): string | undefined {
-  const targets = map.targets.filter((target) => target.rank === rank);
+  const targets = map.targetsOfRank(rank);
   const hasStatus = (mask: number): boolean => targets.some(({ status }) => (status & mask) !== 0);
   if (hasStatus(UP | UPIN)) {
     return `pool ${name} has data on rank ${rank}: run \`dmg system drain --ranks=${rank}\`, or if the rank is lost, \`dmg pool exclude --ranks=${rank} ${name}\``;

@@ -1,4 +1,5 @@
 import { ComponentStatus, type PoolMap, type PoolTarget } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 
 /*
  * Which excluded ranks a pool reintegrates automatically, and when. No I/O and no clock: `auto_reintegration.ts` drives it.
@@ -48,11 +49,11 @@ const BACKOFF_MS_MAX = 3_600_000;
 const DOUBLINGS_MAX = 16;
 /** A rank that has needed no reintegration for so long starts without a back-off. */
 const FORGET_MS = 2 * BACKOFF_MS_MAX;
-const { UP, UPIN, DRAIN, DOWN, DOWNOUT } = ComponentStatus;
+const { UP, UPIN, DOWN } = ComponentStatus;
 
 /** Records the targets that failure detection has taken out between two maps. A draining target was meant to leave. */
 export function withFailures(absences: readonly Absence[], before: PoolMap, after: PoolMap): Absence[] {
-  const failed = after.targets.filter((target) => isOut(target) && ((before.targetById(target.id)?.status ?? 0) & (UP | UPIN)) !== 0);
+  const failed = after.targets.filter((target) => isExcluded(target) && ((before.targetById(target.id)?.status ?? 0) & (UP | UPIN)) !== 0);
   const byRank = new Map(absences.map((absence) => [absence.rank, absence]));
   for (const { rank, id, failSeq } of failed) {
     const known = byRank.get(rank) ?? { rank, targets: [], attempts: 0, attemptedMs: 0 };
@@ -81,7 +82,7 @@ export function absentTargets(map: PoolMap, absences: readonly Absence[]): PoolT
     .flatMap(({ targets }) => targets)
     .flatMap(({ id, failSeq }) => {
       const target = map.targetById(id);
-      return target && isOut(target) && target.failSeq === failSeq ? [target] : [];
+      return target && isExcluded(target) && target.failSeq === failSeq ? [target] : [];
     });
 }
 
@@ -103,7 +104,7 @@ function verdictOn(absence: Absence, targets: readonly PoolTarget[], facts: Retu
   const { map, isAlive, objection, nowMs } = facts;
   const held = (reason: string): ReturnVerdict => ({ state: 'held', reason });
   if (!isAlive(absence.rank)) return { state: 'away' };
-  const dead = map.targets.find(({ rank, status }) => (status & (UP | UPIN | DRAIN)) !== 0 && !isAlive(rank));
+  const dead = map.servingTargets().find(({ rank }) => !isAlive(rank));
   if (dead) return { state: 'queued', reason: `rank ${dead.rank} is dead and still in the pool` };
   const first = mustReturnFirst(targets, facts);
   if (first) return { state: 'queued', reason: `rank ${first.rank} holds data of an unclean container and has to return first` };
@@ -125,8 +126,4 @@ function mustReturnFirst(targets: readonly PoolTarget[], { map, uncleanSince }: 
 function backoffLeftMs({ attempts, attemptedMs }: Absence, nowMs: number, firstMs: number): number {
   if (attempts === 0 || nowMs < attemptedMs) return 0;
   return attemptedMs + Math.min(firstMs * 2 ** Math.min(attempts - 1, DOUBLINGS_MAX), BACKOFF_MS_MAX) - nowMs;
-}
-
-function isOut({ status }: PoolTarget): boolean {
-  return (status & (DOWN | DOWNOUT)) !== 0;
 }

@@ -1,4 +1,5 @@
 import { ComponentStatus, DaosError, PoolProp, retrying, type PoolTarget, type Uuid } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 
 import type { RankTargets } from '../../membership_rpc.js';
 import { REINT_INCREMENTAL, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
@@ -8,7 +9,7 @@ import { absencesLoad } from './absences.js';
 import { namedTargets, type TargetsChange } from './map_plan.js';
 import { absentTargets } from './return_plan.js';
 
-const { UPIN, DRAIN, DOWN, DOWNOUT } = ComponentStatus;
+const { DOWN, DOWNOUT } = ComponentStatus;
 const NO_SPACE = new DaosError('NOSPACE').status;
 const VERIFY_RETRY = { pauses: { nextMs: () => 100 }, timeoutMs: 5000 };
 
@@ -22,7 +23,7 @@ const VERIFY_RETRY = { pauses: { nextMs: () => 100 }, timeoutMs: 5000 };
  */
 export async function prepareReturning(service: PoolService, change: TargetsChange): Promise<void> {
   const { map, rebuild } = service;
-  const returning = namedTargets(map, change).filter(({ status }) => (status & (DOWN | DOWNOUT)) !== 0);
+  const returning = namedTargets(map, change).filter(isExcluded);
   if (!rebuild || returning.length === 0) return;
   const { mode, isAutomatic, absences } = await service.read((tx) => ({
     mode: BigInt(poolPropNumber(tx, PoolProp.REINT_MODE)),
@@ -61,7 +62,7 @@ export async function prepareReturning(service: PoolService, change: TargetsChan
 export async function checkFit(service: PoolService, rank: number): Promise<void> {
   const watch = service.duties?.failures?.watch;
   if (!watch) return;
-  const peers = [...new Set(service.map.targetsByStatus(UPIN | DRAIN).map((target) => target.rank))].filter((peer) => peer !== rank);
+  const peers = [...new Set(service.map.targetsInService().map((target) => target.rank))].filter((peer) => peer !== rank);
   const [failure, probe] = await Promise.all([watch.ping(rank), watch.probe(rank, peers)]);
   const [peer] = probe?.unreachable ?? [];
   if (failure) throw new DaosError('AGAIN', 'one of its ports does not respond');
@@ -96,7 +97,7 @@ export function byRank(targets: readonly PoolTarget[]): Required<RankTargets>[] 
 }
 
 function checkSourcesPresent({ map, host, uuid }: PoolService, returning: readonly PoolTarget[]): void {
-  const away = map.targets.find(({ rank, status }) => (status & (UPIN | DRAIN)) !== 0 && !host.isMember(rank));
+  const away = map.targetsInService().find(({ rank }) => !host.isMember(rank));
   if (!away || !returning.some(({ status }) => status === DOWN)) return;
   const why = `rank ${away.rank} is down and may hold the only other replicas of the data on the reintegrating targets`;
   throw new DaosError('RF', `pool ${uuid}: ${why}; try again when it is back`);

@@ -1,5 +1,4 @@
 import { TAG_SYSTEM } from '@daos/cart';
-import { ComponentStatus } from '@daos/common';
 import type { VosPoolInfo } from '@daos/vos';
 
 import { POOL_QUERY_AVAILABLE, POOL_QUERY_INDEX_AVAILABLE, POOL_TGT_QUERY_AVAILABLE, POOL_TGT_QUERY_INDEX_AVAILABLE } from '../../rpc.js';
@@ -10,7 +9,6 @@ import type { PoolSystem } from '../system.js';
 
 /** Every update needs index space. With less than this left, the index may refuse the next one. */
 const INDEX_BYTES_MIN = 64 * 1024;
-const WRITTEN = ComponentStatus.UPIN | ComponentStatus.UP | ComponentStatus.DRAIN;
 
 /** Serves the queries for the space that clients can still use. */
 export function serveAvailable(system: PoolSystem): void {
@@ -39,7 +37,7 @@ async function poolAvailable(
   { uuid: pool, map }: PoolService,
   rpc: typeof POOL_TGT_QUERY_AVAILABLE,
 ): Promise<number | undefined> {
-  const targets = map.targets.filter(({ status }) => (status & WRITTEN) !== 0);
+  const targets = map.servingTargets();
   const ranks = [...new Set(targets.map(({ rank }) => rank))];
   const replies = await Promise.allSettled(
     ranks.map(async (rank) => {

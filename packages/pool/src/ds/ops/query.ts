@@ -1,4 +1,5 @@
-import { ComponentStatus, DaosError, type PoolTarget } from '@daos/common';
+import { ComponentStatus, DaosError } from '@daos/common';
+import { isExcluded, isServing } from '@daos/common/internal';
 import { failPoint } from '@daos/engine';
 import { FailId, getLogger } from '@daos/gurt';
 
@@ -32,7 +33,7 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
     label: facts.label,
     targetCount: facts.targets.length,
     nodeCount: facts.ranks.length,
-    disabledTargetCount: facts.targets.filter(isDisabled).length,
+    disabledTargetCount: facts.targets.filter(isExcluded).length,
     isDegraded: facts.isDegraded,
     mapVersion: map.version,
     layoutVersion: facts.layoutVersion,
@@ -52,9 +53,8 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
  * rank or target.
  */
 export async function poolQueryTargets(service: PoolService, rank: number, wanted: readonly number[]): Promise<PoolTargetInfo[]> {
-  const domain = service.map.rankDomain(rank);
-  if (!domain) throw new DaosError('NONEXIST', `rank ${rank} is not in pool ${service.uuid}`);
-  const targets = service.map.targetsOf(domain);
+  const targets = service.map.targetsOfRank(rank);
+  if (targets.length === 0) throw new DaosError('NONEXIST', `rank ${rank} is not in pool ${service.uuid}`);
   const chosen =
     wanted.length === 0
       ? targets
@@ -63,7 +63,7 @@ export async function poolQueryTargets(service: PoolService, rank: number, wante
           if (!target) throw new DaosError('NONEXIST', `rank ${rank} has no target ${index} in pool ${service.uuid}`);
           return target;
         });
-  const told = chosen.every(isDisabled) ? [] : await spaceOfRank(service, rank);
+  const told = chosen.every(isExcluded) ? [] : await spaceOfRank(service, rank);
   const space = new Map(told.map((of) => [of.target, of]));
   return chosen.map((target) => {
     const { scm, nvme } = space.get(target.index) ?? { scm: NO_SPACE, nvme: NO_SPACE };
@@ -86,20 +86,13 @@ async function querySpace(service: PoolService): Promise<{ targets: TargetSpace[
   const answers = await Promise.allSettled(ranks.map((rank) => service.host.queryRank(service.uuid, rank)));
   const deadRanks: number[] = [];
   const targets = answers.flatMap((answer, i) => {
-    const serves = ({ target }: TargetSpace): boolean => {
-      const found = service.map.targetOf(ranks[i] ?? 0, target);
-      return found !== undefined && !isDisabled(found);
-    };
+    const serves = ({ target }: TargetSpace): boolean => isServing(service.map.targetOf(ranks[i] ?? 0, target));
     if (answer.status === 'fulfilled') return answer.value.filter(serves);
     log.warn(`pool ${service.uuid}: cannot query the space of rank ${ranks[i]}: ${String(answer.reason)}`);
     deadRanks.push(ranks[i] ?? 0);
     return [];
   });
   return { targets, deadRanks };
-}
-
-function isDisabled({ status }: PoolTarget): boolean {
-  return (status & (ComponentStatus.DOWN | ComponentStatus.DOWNOUT)) !== 0;
 }
 
 const STATES = new Map<number, PoolTargetState>([

@@ -1,10 +1,11 @@
 import { crc32 } from 'node:zlib';
 
 import { ComponentStatus, EPOCH_MAX, poolMapTargetsOfRank, type Epoch, type PoolMap } from '@daos/common';
+import { isExcluded, isInService } from '@daos/common/internal';
 import type { StorageHistory } from '@daos/rdb';
 
 import type { RankImage } from '../../restore_rpc.js';
-import { isInService, isMissing, isServing } from '../health/tolerance.js';
+import { isMissing } from '../health/tolerance.js';
 
 /** No rank has this number. */
 const MAP_SLOT = 0xffff_ffff;
@@ -12,7 +13,7 @@ const FILLING = 1n << 31n;
 
 /** Equal for maps between which no data has moved to other targets. It has 31 bits. */
 export function placementOf(map: PoolMap): number {
-  return crc32(map.targets.flatMap((target) => (isServing(target) || isMissing(target) ? [target.id] : [])).join()) >>> 1;
+  return crc32(map.targets.flatMap((target) => (isInService(target) || isMissing(target) ? [target.id] : [])).join()) >>> 1;
 }
 
 /**
@@ -56,18 +57,19 @@ export class ImageRecord {
 
   /** Whether the pool has excluded a peer during this run, and this rank has served since. */
   hasServedWithout(peer: number, map: PoolMap): boolean {
-    if (!this.atStart || !this.isInService || isInService(map, peer)) return false;
+    if (!this.atStart || !this.isInService || map.hasTargetInService(peer)) return false;
     const [first, last] = [this.atStart.servedVersion, this.read().servedVersion];
-    return poolMapTargetsOfRank(map, peer, ComponentStatus.DOWN | ComponentStatus.DOWNOUT).some(
-      ({ failSeq }) => first < failSeq && failSeq <= last,
-    );
+    return map
+      .targetsOfRank(peer)
+      .filter(isExcluded)
+      .some(({ failSeq }) => first < failSeq && failSeq <= last);
   }
 
   /** The rank has this map. Storage without a record is taken to have served under its first. */
   follow(map: PoolMap): void {
     const isFilling = poolMapTargetsOfRank(map, this.rank, ComponentStatus.UP).length > 0;
     this.mapFacts = (BigInt(map.version) << 32n) | (isFilling ? FILLING : 0n) | BigInt(placementOf(map));
-    this.isInService = isInService(map, this.rank);
+    this.isInService = map.hasTargetInService(this.rank);
     if (!this.history.witnessed.has(MAP_SLOT)) this.history.witness(MAP_SLOT, this.mapFacts);
   }
 

@@ -7,7 +7,6 @@ import {
   MapOp,
   PoolMap,
   hlcToMs,
-  poolMapTargetsOfRank,
   poolMapUpdate,
   type Epoch,
   type PoolTarget,
@@ -15,7 +14,7 @@ import {
 } from '@daos/common';
 
 import type { RankImage, RestorePlan } from '../../restore_rpc.js';
-import { containerTolerance, isInService } from '../health/tolerance.js';
+import { containerTolerance } from '../health/tolerance.js';
 import { RENEW_MS } from '../lease/terms.js';
 import { planTargetsChange } from '../membership/map_plan.js';
 import type { ContainerState } from '../service/container_state.js';
@@ -36,18 +35,15 @@ export interface Survey {
 const HISTORY_GAP = 100_000;
 /** Ranks that stop together record times that are this close. */
 const TOGETHER_MS = 2 * RENEW_MS;
-const { UP, UPIN, DRAIN, DOWN } = ComponentStatus;
-
-/** The rank receives writes, so it is reconciled. Any other is refilled when it is reintegrated. */
-export function takesPart(map: PoolMap, rank: number): boolean {
-  return poolMapTargetsOfRank(map, rank, UP | UPIN | DRAIN).length > 0;
-}
+const { DOWN } = ComponentStatus;
 
 /** In a forced survey, the ranks that may lack modifications from an epoch on, although no mark shows it: all but the newest. */
 export function suspectedRanks({ map, images, force }: Survey): Map<number, Epoch> {
-  const ranks = [...images].filter(([rank]) => force && takesPart(map, rank)).sort(([, a], [, b]) => Number(b.startedFrom - a.startedFrom));
+  const ranks = [...images]
+    .filter(([rank]) => force && map.hasServingTarget(rank))
+    .sort(([, a], [, b]) => Number(b.startedFrom - a.startedFrom));
   // A rank that has detected its rollback may already have been emptied, which makes it look new.
-  const newest = ranks.find(([rank, { isRolledBack }]) => isInService(map, rank) && !isRolledBack) ?? ranks[0];
+  const newest = ranks.find(([rank, { isRolledBack }]) => map.hasTargetInService(rank) && !isRolledBack) ?? ranks[0];
   const older = ranks.filter((one) => one !== newest).map(([rank, { startedFrom }]) => [rank, startedFrom] as const);
   return new Map(older.filter(([, startedFrom]) => startedFrom < EPOCH_MAX));
 }
@@ -55,11 +51,11 @@ export function suspectedRanks({ map, images, force }: Survey): Map<number, Epoc
 /** False if the pool heals by itself: only excluded ranks are rolled back, and they leave the service its quorum. */
 export function needsAcceptance(survey: Survey): boolean {
   const { map, images, emptyRanks = [] } = survey;
-  if (suspectedRanks(survey).size > 0 || emptyRanks.some((rank) => takesPart(map, rank))) return true;
+  if (suspectedRanks(survey).size > 0 || emptyRanks.some((rank) => map.hasServingTarget(rank))) return true;
   const replicas = [...images.values()].filter(({ log }) => log);
   const rolledBack = replicas.filter(({ isRolledBack }) => isRolledBack).length;
   if (rolledBack > 0 && 2 * rolledBack >= replicas.length) return true;
-  return [...images].some(([rank, { isRolledBack, isFenced }]) => isFenced || (isRolledBack && takesPart(map, rank)));
+  return [...images].some(([rank, { isRolledBack, isFenced }]) => isFenced || (isRolledBack && map.hasServingTarget(rank)));
 }
 
 /** The rank with the most recent service replica, by Raft's rule. DER_NOTREPLICA if none is left. */
@@ -83,7 +79,7 @@ function momentsOf(survey: Survey, map: PoolMap): RestorePlan['ranks'] {
   const placement = placementOf(map);
   // A later map may count on shards that its image has only in part.
   const isPartial = ({ isFilling, servedVersion }: RankImage): boolean => isFilling && servedVersion < survey.map.version;
-  const serving = images.flatMap(([rank, image]) => (isInService(map, rank) && !isPartial(image) ? [image] : []));
+  const serving = images.flatMap(([rank, image]) => (map.hasTargetInService(rank) && !isPartial(image) ? [image] : []));
   const newest = serving.reduce((most, { servedUntil }) => (servedUntil > most ? servedUntil : most), 0n);
   const isLatest = ({ isRolledBack, servedUntil }: RankImage): boolean => !isRolledBack && hlcToMs(newest - servedUntil) <= TOGETHER_MS;
   // A replica has witnessed all ranks, so one that it does not contradict has lost nothing, however early it stopped.
@@ -103,7 +99,7 @@ function momentsOf(survey: Survey, map: PoolMap): RestorePlan['ranks'] {
 /** Excludes ranks, whatever is lost by that. DER_INVAL if none would be left. */
 export function withoutRanks(plan: RestorePlan, absent: readonly number[]): RestorePlan {
   const before = mapOf(plan);
-  const targets = absent.filter((rank) => takesPart(before, rank)).map((rank) => ({ rank }));
+  const targets = absent.filter((rank) => before.hasServingTarget(rank)).map((rank) => ({ rank }));
   const change = { op: MapOp.EXCLUDE, targets, source: 'detection', force: true } as const;
   const map = targets.length > 0 ? planTargetsChange(before, change, { failedNodesMax: Infinity, readOnlyVersion: undefined }).map : before;
   return { ...plan, mapVersion: map.version, map: map.encode(), ranks: plan.ranks.filter(({ rank }) => !absent.includes(rank)) };
@@ -133,7 +129,7 @@ export function tornContainers(plan: RestorePlan, states: readonly ContainerStat
  * none of their writes, and has the newest data.
  */
 function withoutUnseenExclusions({ map, images }: Survey): PoolMap {
-  const serving = [...images].flatMap(([rank, image]) => (isInService(map, rank) ? [image] : []));
+  const serving = [...images].flatMap(([rank, image]) => (map.hasTargetInService(rank) ? [image] : []));
   const hasServedLast = (image: RankImage | undefined): boolean =>
     image !== undefined && serving.every(({ servedUntil }) => hlcToMs(image.servedUntil - servedUntil) > TOGETHER_MS);
   // A target with flags was emptied for a return.

@@ -6,7 +6,7 @@ import { POOL_RESTORE_FENCE, POOL_RESTORE_RELEASE, RESTORE_RPC_MS, type RestoreP
 import { evictAll } from '../ops/handles.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolSystem } from '../system.js';
-import { mapOf, takesPart, tornContainers } from './plan.js';
+import { mapOf, tornContainers } from './plan.js';
 import type { PlanFile } from './plan_file.js';
 
 const RETRY_MS = 2000;
@@ -90,7 +90,7 @@ export class RestoreLeader {
   private async reconcile(service: PoolService): Promise<void> {
     const { plan } = this;
     if (!service.rebuild) throw new DaosError('NOSYS', 'this engine runs without the rebuild module');
-    const moments = new Map(plan.ranks.filter(({ rank }) => takesPart(service.map, rank)).map(({ rank, moment }) => [rank, moment]));
+    const moments = new Map(plan.ranks.filter(({ rank }) => service.map.hasServingTarget(rank)).map(({ rank, moment }) => [rank, moment]));
     const complete = new Set(plan.ranks.filter(({ completeUntil }) => completeUntil > 0n).map(({ rank }) => rank));
     const results = await service.rebuild.reconcile(moments, this.stopped.signal, complete);
     await service.restored(await service.read((tx) => tornContainers(plan, service.containerStates(tx), results)));

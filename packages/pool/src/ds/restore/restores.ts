@@ -6,7 +6,7 @@ import { RwLock } from '@daos/rsvc';
 
 import { POOL_RESTORE_ACCEPT, POOL_RESTORE_BEGIN, RESTORE_RPC_MS, type RestorePlan } from '../../restore_rpc.js';
 import type { PoolSystem } from '../system.js';
-import { keptReplica, needsAcceptance, planRestore, suspectedRanks, takesPart, withoutRanks, type Survey } from './plan.js';
+import { keptReplica, needsAcceptance, planRestore, suspectedRanks, withoutRanks, type Survey } from './plan.js';
 import { PlanFile, planCodec } from './plan_file.js';
 import { RestoreLeader } from './restore_leader.js';
 import { surveyPool } from './survey.js';
@@ -60,7 +60,7 @@ export class PoolRestores {
     const report = reportOf(pool, survey);
     if (dryRun || report.state === 'current') return report;
     const rank = Math.min(
-      ...[...survey.images].flatMap(([one, { mapVersion }]) => (mapVersion > 0 && takesPart(survey.map, one) ? [one] : [])),
+      ...[...survey.images].flatMap(([one, { mapVersion }]) => (mapVersion > 0 && survey.map.hasServingTarget(one) ? [one] : [])),
     );
     const options = { timeoutMs: 3 * RESTORE_RPC_MS, signal: system.stopping.signal };
     await system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_ACCEPT, { pool, absentRanks, force }, options);
@@ -157,7 +157,7 @@ function reportOf(pool: Uuid, survey: Survey): PoolRollback {
   const leader = leadingRank(survey);
   if (leader !== undefined) return { state: 'reconciling', ranks, serviceRank: leader, problem: images.get(leader)?.leading?.problem };
   const state = needsAcceptance(survey) ? 'rolledBack' : 'current';
-  const unverified = [...images].find(([rank, { isVerified }]) => !isVerified && takesPart(map, rank));
+  const unverified = [...images].find(([rank, { isVerified }]) => !isVerified && map.hasServingTarget(rank));
   if (state === 'current' && unverified)
     throw new DaosError('AGAIN', `rank ${unverified[0]} has not reached the service of pool ${pool} yet`);
   return { state, ranks, serviceRank: keptReplica(survey), problem: undefined };

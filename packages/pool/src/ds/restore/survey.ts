@@ -3,7 +3,7 @@ import { DaosError, PoolMap, isDaosError, type Epoch, type Uuid } from '@daos/co
 
 import { POOL_RESTORE_SURVEY, RESTORE_RPC_MS, type RankImage } from '../../restore_rpc.js';
 import type { PoolSystem } from '../system.js';
-import { takesPart, type Survey } from './plan.js';
+import { type Survey } from './plan.js';
 
 export interface SurveyOptions {
   /** Not asked. */
@@ -43,7 +43,7 @@ export async function surveyPool(
   const emptyRanks: number[] = [];
   for (const [rank, error] of failures) {
     if (error.der === 'NONEXIST') emptyRanks.push(rank);
-    else if (takesPart(map, rank) || after?.images.has(rank)) throw missing(pool, rank, error);
+    else if (map.hasServingTarget(rank) || after?.images.has(rank)) throw missing(pool, rank, error);
   }
   return { map, images, emptyRanks, force };
 }
@@ -51,7 +51,7 @@ export async function surveyPool(
 function highestMarks(survey: Survey | undefined): Map<number, Epoch> {
   const marks = new Map<number, Epoch>();
   for (const [witness, { witnessed }] of survey?.images ?? []) {
-    if (survey && !takesPart(survey.map, witness)) continue;
+    if (survey && !survey.map.hasServingTarget(witness)) continue;
     for (const { rank, mark } of witnessed) if (rank !== witness && mark > (marks.get(rank) ?? 0n)) marks.set(rank, mark);
   }
   return marks;

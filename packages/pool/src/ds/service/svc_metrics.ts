@@ -1,4 +1,5 @@
 import { ComponentStatus, type PoolMap, type Uuid } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 import { telemetry } from '@daos/gurt';
 
 import { FAULT_KINDS, type Fault } from '../faults/problems.js';
@@ -15,7 +16,6 @@ interface ServiceFacts {
   readonly tolerance: () => ToleranceFacts;
 }
 
-const DISABLED = ComponentStatus.DOWN | ComponentStatus.DOWNOUT;
 /** Judging the containers takes several lookups each, so the result is reused for this long unless the pool map changes. */
 const HEALTH_AGE_MS_MAX = 10_000;
 
@@ -54,7 +54,7 @@ export class ServiceMetrics {
     this.gauge('total_ranks', 'Pool storage ranks (total)', ranks.length);
     this.gauge('degraded_ranks', 'Pool storage ranks (degraded)', disabledRanks.length);
     this.gauge('total_targets', 'Pool storage targets (total)', targets.length);
-    this.gauge('disabled_targets', 'Pool storage targets (disabled)', targets.filter(({ status }) => status & DISABLED).length);
+    this.gauge('disabled_targets', 'Pool storage targets (disabled)', targets.filter(isExcluded).length);
     this.gauge('draining_targets', 'Pool storage targets (draining)', map.targetsByStatus(ComponentStatus.DRAIN).length);
     telemetry.counter(`${this.directory}/map_version`, { description: 'Pool map version' }).set(map.version);
   }

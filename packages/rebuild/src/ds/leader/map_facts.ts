@@ -16,7 +16,7 @@ export function revertibleTargets(map: PoolMap): number[] {
 
 /** Whether data can be copied from anywhere, and to anywhere. The pool's service refuses changes after which they cannot. */
 export function canMove(map: PoolMap): boolean {
-  return map.targetsByStatus(UPIN | DRAIN).length > 0 && map.targetsByStatus(UPIN | UP).length > 0;
+  return map.targetsInService().length > 0 && map.targetsByStatus(UPIN | UP).length > 0;
 }
 
 /** Ranks that hold data, or are being filled: each takes part in every run. */

@@ -12,7 +12,7 @@ import type { MergeRules } from './merge_group.js';
 import { RestoredContainer } from './restored_container.js';
 import type { RestoredTarget } from './transactions.js';
 
-const { UP, UPIN, DRAIN } = ComponentStatus;
+const { UP } = ComponentStatus;
 
 /** See `PoolRebuild.reconcile`. After a failure the session stays open, so that nothing is aggregated before the next attempt. */
 export async function reconcilePool(
@@ -40,7 +40,7 @@ export async function reconcilePool(
 function targetsOf(map: PoolMap, moments: ReadonlyMap<number, Epoch>, complete: ReadonlySet<number> | undefined): RestoredTarget[] {
   const latest = newest([...moments.values()]);
   const hasMovedData = map.targets.some(({ inOutVersion }) => inOutVersion > 1);
-  return map.targetsByStatus(UP | UPIN | DRAIN).flatMap(({ rank, index: target, status }) => {
+  return map.servingTargets().flatMap(({ rank, index: target, status }) => {
     const moment = moments.get(rank);
     if (moment === undefined) return [];
     return [{ rank, target, moment, isComplete: status !== UP && (complete?.has(rank) ?? (moment === latest || !hasMovedData)) }];

@@ -1,4 +1,5 @@
-import { DaosError, isDaosError, ComponentStatus } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 import type { TargetXstream } from '@daos/engine';
 import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
 import { poolPlacement } from '@daos/placement';
@@ -24,7 +25,6 @@ export interface TargetProgress extends RunCounts {
   readonly status: number;
 }
 
-const { UPIN, DRAIN } = ComponentStatus;
 const log = getLogger('rebuild');
 
 /** One run, as far as it concerns one target. */
@@ -59,7 +59,7 @@ export class TargetRun {
 
   /** No further list will be announced. With `hasAllSources`, any target may have one without announcing it. */
   seal(hasAllSources: boolean): void {
-    if (hasAllSources) for (const { id } of this.settings.map.targetsByStatus(UPIN | DRAIN)) this.sources.add(id);
+    if (hasAllSources) for (const { id } of this.settings.map.targetsInService()) this.sources.add(id);
     this.sources.seal();
   }
 
@@ -96,8 +96,7 @@ export class TargetRun {
   private async scan(): Promise<void> {
     const { context, lists } = this;
     const { placement, self, counts, settings } = context;
-    const status = settings.map.targetOf(self.rank, self.target)?.status ?? 0;
-    if ((status & (UPIN | DRAIN)) !== 0) {
+    if (isInService(settings.map.targetOf(self.rank, self.target))) {
       const settled = poolPlacement(withoutReturning(settings.map));
       const findings = new Findings(context);
       await scanObjects(context, async (container, { oid: unit, since }, rules) => {

@@ -1,0 +1,19 @@
+import { ComponentStatus, type PoolComponent } from './pool_component.js';
+
+/** Undefined stands for a target that the pool does not have. */
+type Target = Pick<PoolComponent, 'status'> | undefined;
+
+/** It receives writes. One that is being filled serves no reads yet. */
+export function isServing(target: Target): boolean {
+  return isInService(target) || target?.status === ComponentStatus.UP;
+}
+
+/** It has all of its data: it serves reads, votes on transactions, and is a source of rebuilds. */
+export function isInService(target: Target): boolean {
+  return target?.status === ComponentStatus.UPIN || target?.status === ComponentStatus.DRAIN;
+}
+
+/** It has left the pool, whether or not its data has been rebuilt. */
+export function isExcluded(target: Target): boolean {
+  return target?.status === ComponentStatus.DOWN || target?.status === ComponentStatus.DOWNOUT;
+}
