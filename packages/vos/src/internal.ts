@@ -3,4 +3,5 @@ export { vosChanges, vosChangesBackfill, vosNeedsAggregation, vosTracksChanges, 
 export { MINOR_MAX, MINOR_REPLAY } from './ilog/punch_mark.js';
 export { vosShardOverwrite } from './migrate/import.js';
 export { forgetDkey as vosDkeyDiscard } from './migrate/renew.js';
+export { vosPoolDataFault, vosPoolExists, vosPoolShape, type ShardShape } from './shard/lost_data.js';
 export { MINOR_RESTATED } from './value/extent/extent_ref.js';

@@ -91,7 +91,8 @@ function deviceText(device: SmdDevice, withHealth: boolean): string {
   const roles = roleBits === 0 ? 'NA' : roleNames(roleBits);
   const lines =
     `UUID:${uuid} [TrAddr:${ctrlr?.pciAddr ?? ''} NSID:${ctrlrNamespaceId}]\n` +
-    `  Roles:${roles} Targets:[${tgtIds.join(' ')}] Rank:${rank} State:${state} LED:${led}\n`;
+    `  Roles:${roles} Targets:[${tgtIds.join(' ')}] Rank:${rank} State:${state} LED:${led}\n` +
+    (device.problem ? `  Problem: ${device.problem}\n` : '');
   return withHealth ? `${lines}${indentText(healthText(ctrlr?.healthStats))}\n` : lines;
 }
 
@@ -100,6 +101,7 @@ export function deviceJson(device: SmdDevice): object {
     ...smdDeviceJson(device),
     ctrlr: device.ctrlr ? controllerJson(device.ctrlr) : null,
     ctrlr_namespace_id: device.ctrlrNamespaceId,
+    ...(device.problem && { problem: device.problem }),
   };
 }
 

@@ -98,6 +98,7 @@ function deviceToWire(xs: Xstream, device: DeviceListing): SmdDevice {
       ledState: LedState[device.led],
     },
     ctrlrNamespaceId: 1,
+    problem: device.problem,
   });
 }
 

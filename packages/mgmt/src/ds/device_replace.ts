@@ -42,8 +42,9 @@ async function exclude(xs: Xstream, pool: Uuid, targets: readonly number[]): Pro
   } catch (cause) {
     if (!isDaosError(cause)) throw cause;
     const remedy = isDaosError(cause, 'RF', 'INVAL')
-      ? `. Restore the old device and pass its UUID as --new-uuid, or give up the data with "dmg pool exclude ${pool} --ranks ${rank} ` +
-        '--force" or "dmg pool destroy"'
+      ? `. Restore the old device and pass its UUID as --new-uuid, or run "dmg pool exclude ${pool} --ranks ${rank} ` +
+        `--target-idx ${targets.join(',')} --force", which loses the data that has no copy on a working target. A pool without other ` +
+        'targets has to be destroyed, with all its data'
       : '';
     throw new DaosError(cause.der, `nothing was replaced: pool ${pool} cannot refill the device's targets: ${cause.detail}${remedy}`, {
       cause,

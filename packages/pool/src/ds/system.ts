@@ -61,6 +61,7 @@ export class PoolSystem {
   private readonly extensions: PoolServiceExtensionFactory[] = [];
   /** Pools that are being made or removed. */
   private readonly changing = new Set<Uuid>();
+  private isReplacingDevice = false;
   private readonly starting = new Set<Uuid>();
   /** Maps that are being taken over, by pool: the last one. */
   private readonly takenMaps = new Map<Uuid, Promise<void>>();
@@ -223,7 +224,7 @@ export class PoolSystem {
     await Promise.all([...this.pools.values()].map(({ iv }) => iv.stop()));
   }
 
-  /** Makes the pool's shards on all targets; a complete pool is left as it is. DER_AGAIN while it is made or removed. */
+  /** Makes the pool's shards on all working targets; a complete pool is left as it is. DER_AGAIN while it is made or removed. */
   async createTargets({ poolUuid: pool, scmBytesPerTarget, nvmeBytesPerTarget }: PoolTgtCreateParams): Promise<void> {
     await this.alone(pool, async () => {
       if (this.storage.exists(pool)) {
@@ -234,12 +235,8 @@ export class PoolSystem {
       try {
         await this.storage.begin(pool, scmBytesPerTarget * targetCount, nvmeBytesPerTarget * targetCount);
         const places = this.places((target) => this.storage.newbornShard(pool, target));
-        await this.xs.onTargets(ChildOp.CREATE, {
-          pool,
-          places,
-          scmBytes: scmBytesPerTarget,
-          nvmeBytes: nvmeBytesPerTarget,
-        });
+        const sizes = { scmBytes: scmBytesPerTarget, nvmeBytes: nvmeBytesPerTarget };
+        await this.xs.onTargets(ChildOp.CREATE, { pool, places, ...sizes }, this.storage.workingTargets);
         await this.storage.publish(pool);
         await this.startPool(pool, true);
       } catch (error) {
@@ -249,11 +246,11 @@ export class PoolSystem {
     });
   }
 
-  /** Raises the pool's shards on all targets to at least these sizes. DER_NONEXIST, DER_INVAL, DER_AGAIN while it is created or destroyed. */
+  /** Raises the pool's shards on all working targets to at least these sizes. DER_NONEXIST, DER_INVAL, DER_AGAIN while it is created or destroyed. */
   async growTargets({ poolUuid: pool, scmBytesPerTarget: scmBytes, nvmeBytesPerTarget: nvmeBytes }: PoolTgtCreateParams): Promise<void> {
     await this.alone(pool, async () => {
       this.lookup(pool);
-      await this.xs.onTargets(ChildOp.GROW, { pool, scmBytes, nvmeBytes });
+      await this.xs.onTargets(ChildOp.GROW, { pool, scmBytes, nvmeBytes }, this.storage.workingTargets);
     });
   }
 
@@ -304,8 +301,7 @@ export class PoolSystem {
   /** The pool's shards on this engine, by target index. Undefined for a withdrawn target. */
   async queryShards(pool: Uuid): Promise<readonly (VosPoolInfo | undefined)[]> {
     this.lookup(pool);
-    const { targets, devices } = this.storage;
-    const asked = targets.filter((target) => !devices.isWithdrawn(target));
+    const { targets, workingTargets: asked } = this.storage;
     const shards = await this.xs.onTargets<Uuid, VosPoolInfo>(ChildOp.QUERY, pool, asked);
     return targets.map((target) => shards[asked.indexOf(target)]);
   }
@@ -332,6 +328,8 @@ export class PoolSystem {
     await this.storage.reserveMap(pool);
     const lease = await PoolLease.open(this, pool, isNew);
     const places = this.places((target) => this.storage.shard(pool, target));
+    const withdrawn = this.storage.targets.filter((target) => this.storage.devices.isWithdrawn(target));
+    await this.xs.onTargets(ChildOp.SUSPEND, pool, withdrawn);
     await this.xs.onTargets(ChildOp.START, { pool, places, mapVersion: record?.mapVersion ?? 0 });
     const map = record && PoolMap.decode(record.map, record.mapVersion);
     const iv = new PoolIv(
@@ -382,9 +380,22 @@ export class PoolSystem {
     return Array.from({ length: this.xs.engine.targetCount }, (_, target) => of(target));
   }
 
+  /** Runs a step of a device's replacement while nothing changes any pool's storage on this engine. DER_AGAIN when something does. */
+  async withoutPoolChanges<T>(work: () => Promise<T>): Promise<T> {
+    const [pool] = this.changing;
+    if (pool !== undefined) throw new DaosError('AGAIN', `pool ${pool} is being created, resized or destroyed: try again`);
+    this.isReplacingDevice = true;
+    try {
+      return await work();
+    } finally {
+      this.isReplacingDevice = false;
+    }
+  }
+
   /** Runs `work` while nothing else changes the pool's storage on this engine. DER_AGAIN when something does. */
   async alone(pool: Uuid, work: () => Promise<void>): Promise<void> {
     if (this.changing.has(pool)) throw new DaosError('AGAIN', `pool ${pool} is being created, resized or destroyed`);
+    if (this.isReplacingDevice) throw new DaosError('AGAIN', `a device of rank ${this.xs.engine.rank} is being replaced: try again`);
     this.changing.add(pool);
     try {
       await work();

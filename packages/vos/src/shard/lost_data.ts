@@ -1,14 +1,56 @@
-import { existsSync } from 'node:fs';
+import { existsSync, statSync } from 'node:fs';
 import { rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
+import { BioFile } from '@daos/bio';
+import { diskError, isDaosError, type DaosError } from '@daos/common';
 import { syncFolder } from '@daos/gurt';
 
 import { pathsOf, vosPoolCreate } from './pool_files.js';
+import type { ShardFilesPlace } from './replace.js';
+import { shardSize } from './sizes.js';
 import { superblockRead } from './superblock.js';
 
 /** The superblock of a shard while it is reset: an interrupted reset can be repeated, with the same sizes. */
 const FORMER_SUPERBLOCK = 'superblock.lost';
+
+/** What it takes to create an empty shard like another. */
+export interface ShardShape {
+  readonly scmBytes: number;
+  readonly nvmeBytes: number;
+  readonly version: number;
+  readonly flags: number;
+}
+
+/** Whether a directory holds a shard whose creation has completed. Throws when that cannot be determined. */
+export function vosPoolExists(dir: string): boolean {
+  return statSync(pathsOf(dir, undefined).superblock, { throwIfNoEntry: false }) !== undefined;
+}
+
+/** Undefined when the shard's superblock is missing or damaged. */
+export async function vosPoolShape(dir: string): Promise<ShardShape | undefined> {
+  try {
+    const superblock = await superblockRead(vosPoolExists(dir) ? pathsOf(dir, undefined).superblock : join(dir, FORMER_SUPERBLOCK));
+    const { scm, nvme } = shardSize(superblock);
+    return { scmBytes: scm, nvmeBytes: nvme, version: superblock.formatVersion, flags: superblock.flags };
+  } catch (error) {
+    if (!isDaosError(error, 'NONEXIST', 'DF_INVAL')) throw error;
+    return undefined;
+  }
+}
+
+/** Why the data file of a closed shard cannot serve, if so. Changes nothing. Faults of the index are left to `vosPoolOpen`. */
+export async function vosPoolDataFault({ dir, dataPath }: ShardFilesPlace): Promise<DaosError | undefined> {
+  const paths = pathsOf(dir, dataPath);
+  const superblock = await superblockRead(paths.superblock).catch(() => undefined);
+  if (!superblock || superblock.nvmeBytes === 0) return undefined;
+  try {
+    await (await BioFile.open(paths.data)).close();
+    return undefined;
+  } catch (error) {
+    return diskError(error, `open ${paths.data}`);
+  }
+}
 
 /** Whether a shard needs `vosPoolReset`: its data file does not exist, or a reset was interrupted. Throws when that cannot be determined. */
 export async function vosPoolHasLostData(dir: string, dataPath: string | undefined): Promise<boolean> {
@@ -24,7 +66,10 @@ export async function vosPoolHasLostData(dir: string, dataPath: string | undefin
   }
 }
 
-/** Replaces a closed shard, index included, with an empty one of the same sizes. It is durable when the promise resolves. */
+/**
+ * Replaces a closed shard, index included, with an empty one of the same sizes. It is durable when the promise resolves.
+ * @deprecated It erases the index before the new shard exists. Use `vosPoolReplace`.
+ */
 export async function vosPoolReset(dir: string, dataPath: string | undefined): Promise<void> {
   const { superblock } = pathsOf(dir, dataPath);
   const former = join(dir, FORMER_SUPERBLOCK);

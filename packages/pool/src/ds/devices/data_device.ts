@@ -12,6 +12,8 @@ export interface DataDevice {
   readonly path: string;
   /** Has a subdirectory for each pool, with its data files. */
   readonly directory: string;
+  /** What an administrator does to make it a new device. */
+  readonly howToErase: string;
   /** Makes it ready for this engine's exclusive use. Throws why it cannot be used. */
   claim(): Promise<void>;
   release(): Promise<void>;
@@ -35,6 +37,7 @@ export function directorySlot(path: string, isDirect: boolean): DeviceSlot {
     uuid,
     path,
     directory: path,
+    howToErase: `delete the file "device" and the pools' directories in ${path}`,
     claim: async () => (isDirect ? checkDirectIo(path) : undefined),
     release: async () => undefined,
     space: () => directorySpace(path),
@@ -71,6 +74,10 @@ class BlockDevice implements DataDevice {
   ) {
     this.uuid = store.uuid;
     this.directory = store.directory;
+  }
+
+  get howToErase(): string {
+    return `run "dd if=/dev/zero of=${this.path} bs=4096 count=1 conv=fsync"`;
   }
 
   async claim(): Promise<void> {

@@ -4,16 +4,16 @@ import { join } from 'node:path';
 
 import { DeviceRole, SMD_TARGETS_MAX, SmdDb, deviceFolderFormat, smdAssign, smdDevList, smdDevSetState, type SmdDevice } from '@daos/bio';
 import { BlobStore, smdRecover } from '@daos/bio/internal';
-import { DaosError, isDaosError, isUuid, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, isNoRoom, isUuid, type Uuid } from '@daos/common';
 import type { EngineInfo } from '@daos/engine';
-import { errorMessage, getLogger } from '@daos/gurt';
+import { errorMessage } from '@daos/gurt';
 
 import { blockSlot, directorySlot, type DataDevice, type DeviceSlot } from './data_device.js';
 
 const SMD_FILE = 'smd.mdb';
 const MISSING_REMEDY =
-  'mount it; if it is lost, empty scm_mount and the data directory, restart daos_server and run "dmg storage format --replace"';
-const log = getLogger('bio');
+  'mount it; if it is lost, empty scm_mount and the data directory, restart daos_server and run "dmg storage format --replace", ' +
+  'which loses all data of this rank that has no copy on another';
 
 /** Where the data files of an engine's targets are. SMD binds each target to a device, and labels tell which device is at which path. */
 export class DataDevices {
@@ -23,6 +23,8 @@ export class DataDevices {
   readonly isFixed: boolean;
   private readonly found = new Map<DeviceSlot, DataDevice | undefined>();
   private bound: readonly SmdDevice[] = [];
+  /** Why devices have become faulty since the engine started. */
+  private readonly reasons = new Map<Uuid, string>();
 
   constructor(private readonly engine: EngineInfo) {
     const { storageDir, dataDir, dataTier } = engine;
@@ -32,9 +34,12 @@ export class DataDevices {
 
   /** Whether a device can fail without the others. */
   get areSeveral(): boolean {
-    const { targetCount } = this.engine;
-    const used = this.bound.filter(({ targets }) => targets.some((target) => target < targetCount));
-    return used.length > (this.isFixed ? Math.ceil(targetCount / SMD_TARGETS_MAX) : 1);
+    return this.assigned.length > (this.isFixed ? Math.ceil(this.engine.targetCount / SMD_TARGETS_MAX) : 1);
+  }
+
+  /** Those that have targets, present or not. */
+  get assigned(): Uuid[] {
+    return this.bound.map(({ uuid }) => uuid).filter((uuid) => this.targetsOf(uuid).length > 0);
   }
 
   get present(): DataDevice[] {
@@ -48,20 +53,20 @@ export class DataDevices {
   }
 
   /**
-   * Finds and claims the devices, spreads new targets over them, and returns SMD, which the caller closes. A missing device becomes faulty
-   * if another one works. DER_NONEXIST otherwise.
+   * Finds and claims the devices, spreads new targets over them, and returns SMD, which the caller closes. A device that is missing
+   * or cannot be claimed becomes faulty if another one works. Otherwise its error is thrown, and no state changes.
    */
   async open(): Promise<SmdDb> {
     const smd = await SmdDb.open(join(this.engine.storageDir, SMD_FILE));
     try {
       this.bind(smd);
-      await this.scan(smd);
+      const unusable = await this.scan();
       if (!this.isFixed && this.bound.length === 0) await smdRecover(smd, this.present);
       const uuids = new Set([...this.present, ...this.bound].map(({ uuid }) => uuid));
       const devices = [...uuids].map((uuid) => ({ uuid, roles: DeviceRole.DATA }));
       smdAssign(smd, { devices, targets: this.engine.targetCount, sysTarget: false });
       this.bind(smd);
-      for (const device of this.inUse) if (!this.isFaulty(device.uuid)) await device.claim();
+      for (const [uuid, reason] of [...unusable, ...(await this.claim())]) this.setFaulty(smd, uuid, reason);
       return smd;
     } catch (error) {
       await Promise.all([this.close(), smd.close()]);
@@ -75,8 +80,24 @@ export class DataDevices {
   }
 
   /** Takes effect even if SMD could not store it. */
-  noteFaulty(device: Uuid): void {
+  noteFaulty(device: Uuid, reason: string): void {
+    this.reasons.set(device, reason);
     this.bound = this.bound.map((row) => (row.uuid === device ? { ...row, state: 'FAULTY' } : row));
+  }
+
+  /** During the engine's start. */
+  setFaulty(smd: SmdDb, device: Uuid, reason: string): void {
+    if (!this.isFaulty(device)) smdDevSetState(smd, device, 'FAULTY');
+    this.noteFaulty(device, reason);
+  }
+
+  /** Why a device is faulty; undefined if it is not. */
+  faultOf(device: Uuid): string | undefined {
+    return this.isFaulty(device) ? (this.reasons.get(device) ?? 'it was faulty before the engine started') : undefined;
+  }
+
+  isNewlyFaulty(device: Uuid): boolean {
+    return this.isFaulty(device) && this.reasons.has(device);
   }
 
   /** Looks again at every path that has no device in service. */
@@ -135,7 +156,7 @@ export class DataDevices {
     if (pool === undefined) return;
     throw new DaosError(
       'INVAL',
-      `new device ${device} in ${directory} holds data of pool ${pool}: mount an empty file system, or empty it`,
+      `new device ${device} in ${directory} holds data of pool ${pool}: mount an empty file system, or empty it, which loses that data`,
     );
   }
 
@@ -156,7 +177,22 @@ export class DataDevices {
     return directories.map((path) => directorySlot(path, isDirect));
   }
 
-  private async scan(smd: SmdDb): Promise<void> {
+  /** Returns the devices in service that cannot be claimed, with the reasons. */
+  private async claim(): Promise<[Uuid, string][]> {
+    const wanted = this.inUse.filter(({ uuid }) => !this.isFaulty(uuid));
+    const failures: [Uuid, string][] = [];
+    for (const device of wanted) {
+      await device.claim().catch((error: unknown) => {
+        failures.push([device.uuid, errorMessage(error)]);
+        // a wrong setting and a full metadata tier are not the device's fault
+        if (failures.length === wanted.length || isDaosError(error, 'NOTSUPPORTED') || isNoRoom(error)) throw error;
+      });
+    }
+    return failures;
+  }
+
+  /** Returns the devices in service that were not found, with the reasons. */
+  private async scan(): Promise<[Uuid, string][]> {
     const expected = this.bound.filter(({ state }) => state !== 'FAULTY');
     const isFirst = this.bound.length === 0;
     const failures: unknown[] = [];
@@ -174,14 +210,13 @@ export class DataDevices {
     }
     if (isFirst && this.present.length < this.paths.length) throw failures[0];
     const missing = expected.filter(({ uuid }) => !this.find(uuid));
-    for (const { uuid } of missing) {
+    return missing.map(({ uuid }) => {
       const text = `device ${uuid} of this engine is missing from ${this.paths.join(', ')}`;
       if (this.isFixed || missing.length === expected.length) {
         throw failures.find((error) => !isDaosError(error, 'NONEXIST')) ?? new DaosError('NONEXIST', `${text}: ${MISSING_REMEDY}`);
       }
-      log.error([`${text}, and is faulty from now on`, ...failures.map(errorMessage)].join('; '));
-      smdDevSetState(smd, uuid, 'FAULTY');
-    }
+      return [uuid, [text, ...failures.map(errorMessage)].join('; ')];
+    });
   }
 }
 

@@ -17,6 +17,8 @@ export const DeviceOrder = {
 export interface DeviceListing extends DeviceReport, DeviceSpace {
   readonly folder: string;
   readonly led: LedState;
+  /** Why it is faulty, or why its space is unknown. */
+  readonly problem?: string;
 }
 
 /** `identifyMinutes`: blinks for so long, 0 for ever. `reset`: ends that. Neither: only tells the state. */

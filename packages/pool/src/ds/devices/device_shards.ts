@@ -1,12 +1,14 @@
-import { mkdir } from 'node:fs/promises';
-import { dirname } from 'node:path';
+import { StaleDataError } from '@daos/bio/internal';
+import { DaosError, isDaosError, type Uuid } from '@daos/common';
+import { errorMessage, getLogger } from '@daos/gurt';
+import { vosPoolFinishReplace, vosPoolHasLostData } from '@daos/vos';
+import { vosPoolDataFault, vosPoolExists, vosPoolShape, type ShardShape } from '@daos/vos/internal';
 
-import { DaosError, type Uuid } from '@daos/common';
-import { syncFolder } from '@daos/gurt';
-import { vosPoolHasLostData, vosPoolReset } from '@daos/vos';
-
-import { ChildOp, type ChildResumeArgs } from '../shard/child.js';
+import { ChildOp, type ChildResumeArgs, type ShardGrowArgs } from '../shard/child.js';
+import type { ShardPlace } from '../shard/storage.js';
 import type { PoolSystem } from '../system.js';
+
+const log = getLogger('bio');
 
 /** The pool shards of the targets that are, or are about to be, bound to one device. Runs in the system xstream. */
 export class DeviceShards {
@@ -16,17 +18,42 @@ export class DeviceShards {
     private readonly device: Uuid,
   ) {}
 
-  /** The pools that have a shard whose data file is gone. A shard that cannot be examined does not count: it fails to open. */
-  async lostPools(): Promise<Uuid[]> {
-    const lost: Uuid[] = [];
-    for (const pool of await this.system.storage.list()) {
-      const found = this.targets.map((target) => {
-        const { dir, dataPath } = this.system.storage.shard(pool, target, this.device);
-        return vosPoolHasLostData(dir, dataPath).catch(() => false);
-      });
-      if ((await Promise.all(found)).includes(true)) lost.push(pool);
+  /** Why the device cannot serve one of a pool's closed shards, if so. It is not written to. */
+  async fault(pool: Uuid): Promise<DaosError | undefined> {
+    for (const target of this.targets) {
+      const fault = await vosPoolDataFault(this.place(pool, target));
+      if (fault) return fault;
+    }
+    return undefined;
+  }
+
+  hasAny(pool: Uuid): boolean {
+    return this.targets.some((target) => vosPoolExists(this.place(pool, target).dir));
+  }
+
+  /** The targets without a shard of the pool, which was created while their device was faulty. */
+  async absentTargets(pool: Uuid): Promise<number[]> {
+    for (const target of this.targets) await vosPoolFinishReplace(this.place(pool, target));
+    return this.targets.filter((target) => !vosPoolExists(this.place(pool, target).dir));
+  }
+
+  /** The targets that cannot take their shard of the pool to this device: all, unless the pool has no data files. */
+  async lostTargets(pool: Uuid): Promise<number[]> {
+    const lost: number[] = [];
+    for (const target of this.targets) {
+      const { dir, dataPath } = this.place(pool, target);
+      if ((await vosPoolShape(dir)) === undefined || (await vosPoolHasLostData(dir, dataPath))) lost.push(target);
     }
     return lost;
+  }
+
+  /** That of the pool's largest shard on this engine: the others have missed a resize. DER_DF_INVAL if none is left. */
+  async shape(pool: Uuid): Promise<ShardShape> {
+    const { storage } = this.system;
+    const shapes = await Promise.all(storage.targets.map((target) => vosPoolShape(this.place(pool, target).dir)));
+    const [largest] = shapes.filter((shape) => shape !== undefined).sort((a, b) => b.nvmeBytes - a.nvmeBytes || b.scmBytes - a.scmBytes);
+    if (!largest) throw new DaosError('DF_INVAL', `no shard in ${storage.dir(pool)} has a valid superblock: run "dmg check start"`);
+    return largest;
   }
 
   /** Closes a pool's shards, and keeps them closed until `resume`. The pool's service replica is not affected. */
@@ -34,42 +61,24 @@ export class DeviceShards {
     await this.system.xs.onTargets<Uuid, void>(ChildOp.SUSPEND, pool, this.targets);
   }
 
-  /** Replaces a pool's shards with empty ones, and leaves them suspended. Their targets must be excluded from the pool. */
-  reset(pool: Uuid): Promise<void> {
-    return this.whileOnEngine(pool, async () => {
-      await this.suspend(pool);
-      for (const target of this.targets) {
-        const { dir, dataPath } = this.system.storage.shard(pool, target, this.device);
-        if (dataPath !== undefined) await createDurably(dirname(dataPath));
-        await vosPoolReset(dir, dataPath);
-      }
-    });
-  }
-
-  /** Opens a pool's shards on the device that the targets have now. */
-  resume(pool: Uuid): Promise<void> {
+  /** Opens a pool's shards on the device that the targets have now, and grows them to the size of the others. */
+  async resume(pool: Uuid): Promise<void> {
     const { xs, storage } = this.system;
-    const places = Array.from({ length: xs.engine.targetCount }, (_, target) => storage.shard(pool, target));
-    return this.whileOnEngine(pool, async () => {
-      await xs.onTargets<ChildResumeArgs, void>(ChildOp.RESUME, { pool, places }, this.targets);
+    const places = storage.targets.map((target) => storage.shard(pool, target));
+    await xs.onTargets<ChildResumeArgs, void>(ChildOp.RESUME, { pool, places }, this.targets);
+    const { scmBytes, nvmeBytes } = await this.shape(pool);
+    // they may hold the only copy of data, so they serve even if they cannot grow
+    await xs.onTargets<ShardGrowArgs, void>(ChildOp.GROW, { pool, scmBytes, nvmeBytes }, this.targets).catch((error: unknown) => {
+      log.error(`pool ${pool}: cannot grow the shards on device ${this.device}, repeat "dmg pool resize": ${errorMessage(error)}`);
     });
   }
 
-  /** DER_INVAL for a pool that failed to start: it cannot take part in a replacement. */
-  checkStarted(pool: Uuid): void {
-    if (this.system.poolIds().includes(pool)) return;
-    throw new DaosError('INVAL', `pool ${pool} failed to start on the faulty device: restart rank ${this.system.xs.engine.rank} first`);
-  }
-
-  /** Does nothing for a pool that has been destroyed, and keeps it from being destroyed meanwhile. */
-  private whileOnEngine(pool: Uuid, work: () => Promise<void>): Promise<void> {
-    return this.system.alone(pool, async () => {
-      if (this.system.poolIds().includes(pool)) await work();
-    });
+  private place(pool: Uuid, target: number): ShardPlace {
+    return this.system.storage.shard(pool, target, this.device);
   }
 }
 
-async function createDurably(directory: string): Promise<void> {
-  await mkdir(directory, { recursive: true });
-  await syncFolder(dirname(directory));
+/** Whether a fault means that the device lacks data, which no retry changes. */
+export function isDataMissing(fault: DaosError): boolean {
+  return fault instanceof StaleDataError || isDaosError(fault, 'NONEXIST');
 }

@@ -1,34 +1,22 @@
 import { DeviceRole, DeviceSet, type BioDevice, type DeviceEvent, type DeviceReport, type LedState, type SmdDb } from '@daos/bio';
 import { DaosError, pause, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas, tlsKey, type Xstream } from '@daos/engine';
-import { Semaphore, getLogger } from '@daos/gurt';
+import { Semaphore, errorMessage, getLogger } from '@daos/gurt';
 
 import { excludeOwnTargets } from '../membership/own_targets.js';
 import type { PoolSystem } from '../system.js';
 import type { DataDevice } from './data_device.js';
 import type { DataDevices } from './data_devices.js';
 import { DeviceOrder, type DeviceListing, type LedOrder } from './device_orders.js';
-import { DeviceShards } from './device_shards.js';
+import { DeviceShards, isDataMissing } from './device_shards.js';
+import { Replacement, type DeviceReplacement, type ReplacedTargets } from './replacement.js';
+import { settleSuccessors } from './successors.js';
 import { DeviceOp, type DeviceAttach, type DeviceFailure, type DeviceMediaError, type DeviceStateChange } from './target_device.js';
 
 const SCAN_WAIT_MS = 1000;
 const SCAN_TIMEOUT_MS = 10_000;
 const ROLES = DeviceRole.DATA;
 const log = getLogger('bio');
-
-export interface DeviceReplacement {
-  readonly oldDevice: Uuid;
-  /** The same as `oldDevice` returns that device to service. */
-  readonly newDevice: Uuid;
-  /** Resolves when the targets are excluded from the pool. Their shards are then discarded. */
-  readonly exclude: (pool: Uuid, targets: readonly number[]) => Promise<void>;
-}
-
-/** The targets that have a working device again, and the pools that they have shards of. */
-export interface ReplacedTargets {
-  readonly targets: readonly number[];
-  readonly pools: readonly Uuid[];
-}
 
 /**
  * The states of an engine's devices, in its system xstream. Errors come from the targets. When there are too many the device becomes
@@ -61,14 +49,13 @@ export class EngineDevices {
     const { autoFaulty: criteria } = this.xs.engine;
     const smd = (this.smd = await devices.open());
     try {
+      await settleSuccessors(this.system.storage);
+      for (const uuid of devices.assigned) await this.examine(smd, uuid);
       this.set = new DeviceSet({ smd, ...(criteria && { criteria }), listener: (event) => this.onEvent(event) });
       for (const { uuid } of [...devices.present, ...this.list()]) this.set.found({ uuid, roles: ROLES });
-      for (const { uuid, state, targets } of this.list()) {
+      for (const { uuid, targets } of this.list()) {
         if (targets.length > 0) await this.attach(uuid);
         else if (devices.isFixed) await devices.checkUnused(uuid);
-        if (state !== 'FAULTY') continue;
-        const shards = this.shardsOf(uuid);
-        for (const pool of await (devices.isFixed ? shards.lostPools() : this.system.storage.list())) await shards.suspend(pool);
       }
     } catch (error) {
       await this.close();
@@ -83,33 +70,29 @@ export class EngineDevices {
   async applyState(): Promise<void> {
     for (const { uuid, state } of this.list()) {
       if (state !== 'FAULTY') continue;
-      log.error(`device ${uuid} was already ${state} at startup: it serves no data`);
-      await this.takeOutOfService({ device: uuid, reason: 'it was faulty before the engine started' });
+      const failure = { device: uuid, reason: this.devices.faultOf(uuid) ?? '' };
+      log.error(`device ${uuid} is ${state} at startup: ${failure.reason}`);
+      if (this.devices.isNewlyFaulty(uuid)) this.announce(failure);
+      await this.takeOutOfService(failure);
     }
   }
 
   /** See `dsDeviceReplace`. */
-  replace({ oldDevice, newDevice, exclude }: DeviceReplacement): Promise<ReplacedTargets> {
+  replace(order: DeviceReplacement): Promise<ReplacedTargets> {
+    const { oldDevice, newDevice } = order;
     return this.changes.run(async () => {
       await this.rescan();
-      const replacement = await this.checkReplacement(oldDevice, newDevice);
-      await replacement.claim();
-      const shards = new DeviceShards(this.system, this.devices.targetsOf(oldDevice), newDevice);
-      const lost = await shards.lostPools();
-      for (const pool of lost) shards.checkStarted(pool);
-      for (const pool of lost) await exclude(pool, shards.targets);
-      // until SMD changes the old device stays faulty, so an interrupted replacement can be repeated
-      for (const pool of lost) await shards.reset(pool);
-      // pools may have been destroyed while it was faulty
-      if (!this.devices.isFixed) await this.system.storage.cleanData([replacement.directory]);
-      this.rebind(oldDevice, newDevice);
-      await this.attach(newDevice);
-      const pools = this.system.poolIds();
-      // a shard that cannot be opened does not keep the others closed
-      const failed = (await Promise.allSettled(pools.map((pool) => shards.resume(pool)))).find((result) => result.status === 'rejected');
-      if (newDevice !== oldDevice) await this.devices.forget(oldDevice);
-      if (failed) throw failed.reason;
-      return { targets: shards.targets, pools };
+      await settleSuccessors(this.system.storage);
+      const device = await this.checkReplacement(oldDevice, newDevice);
+      await device.claim();
+      try {
+        return await new Replacement(this.system, order, device).run(async () => {
+          this.rebind(oldDevice, newDevice);
+          await this.attach(newDevice);
+        });
+      } finally {
+        if (this.set?.get(newDevice).state !== 'NORMAL') await device.release();
+      }
     });
   }
 
@@ -132,6 +115,28 @@ export class EngineDevices {
     this.smd = undefined;
     this.set = undefined;
     await Promise.all([this.devices.close(), smd?.close()]);
+  }
+
+  /**
+   * Checks all shards of a device before any is opened: opening one replays its log, and if that went to an outdated copy of the disk, the
+   * right disk could never return. A device that fails becomes faulty, and its shards stay closed.
+   */
+  private async examine(smd: SmdDb, device: Uuid): Promise<void> {
+    const { devices } = this;
+    const shards = this.shardsOf(device);
+    const pools = await this.system.storage.list();
+    // otherwise the start of a pool is retried while its disk has errors
+    const failsOnErrors = devices.isFaulty(device) || (devices.areSeveral && this.xs.engine.autoFaulty?.enable !== false);
+    let staysClosed = devices.isFaulty(device) && !devices.isFixed;
+    for (const pool of pools) {
+      const fault = staysClosed ? undefined : await shards.fault(pool);
+      if (!fault || !(failsOnErrors || isDataMissing(fault))) continue;
+      devices.setFaulty(smd, device, fault.detail);
+      staysClosed = true;
+    }
+    for (const pool of pools) {
+      if (staysClosed || (devices.isFaulty(device) && (await shards.absentTargets(pool)).length > 0)) await shards.suspend(pool);
+    }
   }
 
   private mediaError({ device, target, kind, detail }: DeviceMediaError): void {
@@ -169,7 +174,8 @@ export class EngineDevices {
     if (state === 'NORMAL') {
       throw new DaosError('INVAL', `device ${oldDevice} is in service: run "dmg storage set nvme-faulty" before replacing it`);
     }
-    if (state !== 'FAULTY') throw new DaosError('INVAL', `device ${oldDevice} is not in use: --old-uuid must name a faulty device`);
+    if (!this.devices.isFaulty(oldDevice))
+      throw new DaosError('INVAL', `device ${oldDevice} is not in use: --old-uuid must name a faulty device`);
     const found = this.devices.find(newDevice);
     if (!found) {
       const remedy = `mount it at ${this.devices.paths.join(' or ')}, and take its UUID from "dmg storage query list-devices"`;
@@ -182,7 +188,9 @@ export class EngineDevices {
   }
 
   private rebind(oldDevice: Uuid, newDevice: Uuid): void {
-    for (const state of ['TEARDOWN', 'OUT'] as const) this.device(oldDevice).moveTo(state, 'it is being replaced');
+    const old = this.device(oldDevice);
+    // it is out already if an earlier attempt could not write SMD
+    if (old.state !== 'OUT') for (const state of ['TEARDOWN', 'OUT'] as const) old.moveTo(state, 'it is being replaced');
     this.opened().replace(oldDevice, newDevice).moveTo('NORMAL', 'its targets are bound to it');
     if (this.smd) this.devices.bind(this.smd);
     raiseRas(this.xs, {
@@ -205,8 +213,15 @@ export class EngineDevices {
     for (const report of this.list()) {
       const found = this.devices.find(report.uuid);
       if (!found && report.targets.length === 0) continue;
-      const space = (await found?.space().catch(() => undefined)) ?? { totalBytes: 0, freeBytes: 0 };
-      listings.push({ ...report, ...space, folder: found?.path ?? '', led: found ? this.device(report.uuid).led.state : 'NA' });
+      const problems = [this.devices.faultOf(report.uuid) ?? []].flat();
+      const space = await found?.space().catch((error: unknown) => void problems.push(`its space is unknown: ${errorMessage(error)}`));
+      listings.push({
+        ...report,
+        ...(space ?? { totalBytes: 0, freeBytes: 0 }),
+        ...(problems.length > 0 && { problem: problems.join('; ') }),
+        folder: found?.path ?? '',
+        led: found ? this.device(report.uuid).led.state : 'NA',
+      });
     }
     return listings;
   }
@@ -232,16 +247,20 @@ export class EngineDevices {
     const { from, to, reason } = event;
     log.warn(`device ${device}: ${from} -> ${to}: ${reason}`);
     if (to !== 'FAULTY') return;
-    this.devices.noteFaulty(device);
+    this.devices.noteFaulty(device, reason);
+    this.announce({ device, reason });
+    this.takeOutOfService({ device, reason }).catch((error: unknown) => {
+      log.error(`cannot notify the targets that device ${device} is ${to}: ${String(error)}`);
+    });
+  }
+
+  private announce({ device, reason }: DeviceFailure): void {
     raiseRas(this.xs, {
       id: RasId.DEVICE_SET_FAULTY,
       type: RasType.INFO,
       severity: RasSeverity.NOTICE,
       msg: `device ${device} is faulty: ${reason}`,
       hwId: device,
-    });
-    this.takeOutOfService({ device, reason }).catch((error: unknown) => {
-      log.error(`cannot notify the targets that device ${device} is ${to}: ${String(error)}`);
     });
   }
 
@@ -266,9 +285,10 @@ export const ENGINE_DEVICES = tlsKey<EngineDevices>('pool.devices');
 
 /**
  * Binds the targets of a faulty device to a new one, in the system xstream:
- * 1. Pools whose data files are gone exclude the targets. Any refusal ends the replacement before anything is discarded.
- * 2. The shards of those pools are replaced with empty ones. Shards that still have their data files are kept.
- * 3. SMD binds the targets to the new device, and they reopen their shards.
+ * 1. A returning device must have the current data of all its shards (DER_DF_INVAL), and any device the space for new ones (DER_NOSPACE).
+ * 2. Pools that get empty shards exclude the targets. DER_RF if the old shards may hold the only copy of data.
+ * 3. The empty shards are built beside the old ones; see `Successor`. After a failure or a crash up to here, the old device can return.
+ * 4. SMD binds the targets to the new device. The old indexes are deleted, and the targets reopen their shards.
  *
  * The caller reintegrates the targets. DER_INVAL when the old device is not faulty, or the new one is missing, in use or not empty.
  */

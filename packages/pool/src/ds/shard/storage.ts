@@ -57,6 +57,11 @@ export class PoolStorage {
     return Array.from({ length: this.engine.targetCount }, (_, target) => target);
   }
 
+  /** The targets that are not withdrawn. */
+  get workingTargets(): number[] {
+    return this.targets.filter((target) => !this.devices.isWithdrawn(target));
+  }
+
   dir(pool: Uuid): string {
     return join(this.engine.storageDir, pool);
   }
@@ -117,12 +122,12 @@ export class PoolStorage {
     await mkdir(this.newborn(pool), { recursive: true });
     const { devices } = this;
     const { storageDir, dataDir, dataTier, targetCount } = this.engine;
-    if (nvmeBytes > 0 || !devices.isFixed) devices.checkWorking(this.targets);
+    if (nvmeBytes > 0 || !devices.isFixed) devices.checkWorking(this.workingTargets.length > 0 ? this.workingTargets : this.targets);
     checkFree(storageDir, await directorySpace(storageDir), scmBytes + ((dataDir ?? dataTier) ? 0 : nvmeBytes), pool);
     for (const directory of this.dataDirectories()) {
       await mkdir(join(directory, pool), { recursive: true });
     }
-    for (const device of devices.inUse) {
+    for (const device of devices.inUse.filter(({ uuid }) => !devices.isFaulty(uuid))) {
       const share = devices.isFixed ? 1 : devices.targetsOf(device.uuid).length / targetCount;
       checkFree(device.path, await device.space(), Math.floor(nvmeBytes * share), pool);
     }
@@ -197,8 +202,7 @@ export class PoolStorage {
   /** Without those of withdrawn targets, whose disks must not fail or block the others. */
   private dataDirectories(): string[] {
     const { devices } = this;
-    const serving = this.targets.filter((target) => !devices.isWithdrawn(target));
-    return [...new Set(serving.flatMap((target) => devices.directoryOf(devices.deviceOf(target)) ?? []))];
+    return [...new Set(this.workingTargets.flatMap((target) => devices.directoryOf(devices.deviceOf(target)) ?? []))];
   }
 
   private async removeData(pool: Uuid): Promise<void> {

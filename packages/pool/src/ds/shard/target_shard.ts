@@ -1,7 +1,7 @@
 import { statSync } from 'node:fs';
 
 import type { BioDevice } from '@daos/bio';
-import { BlobStore } from '@daos/bio/internal';
+import { BlobStore, StaleDataError } from '@daos/bio/internal';
 import { DaosError, hlcToUnixNs, isDaosError, type Epoch, type Hlc, type Uuid } from '@daos/common';
 import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
@@ -221,6 +221,7 @@ export class TargetShard {
         return this.activate(place);
       }
       this.refusal = new DaosError('NVME_IO', `${this.name} cannot be opened: ${String(error)}`);
+      if (error instanceof StaleDataError && host.device) return host.device.declareFaulty(error.detail);
       if (!isDaosError(error, 'CSUM')) throw error;
       this.corrupted(error);
       return;

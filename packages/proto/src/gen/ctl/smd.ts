@@ -127,6 +127,8 @@ export interface SmdDevice {
   usableBytes: bigint;
   ctrlr: NvmeController | undefined;
   ctrlrNamespaceId: number;
+  /** Why the device is faulty, or why its space is unknown. */
+  problem?: string | undefined;
 }
 
 export interface SmdDevReq {
@@ -1441,6 +1443,7 @@ function createBaseSmdDevice(): SmdDevice {
     usableBytes: 0n,
     ctrlr: undefined,
     ctrlrNamespaceId: 0,
+    problem: undefined,
   };
 }
 
@@ -1515,6 +1518,9 @@ export const SmdDevice: MessageFns<SmdDevice> = {
     }
     if (message.ctrlrNamespaceId !== 0) {
       writer.uint32(136).uint32(message.ctrlrNamespaceId);
+    }
+    if (message.problem !== undefined) {
+      writer.uint32(802).string(message.problem);
     }
     return writer;
   },
@@ -1654,6 +1660,14 @@ export const SmdDevice: MessageFns<SmdDevice> = {
             message.ctrlrNamespaceId = reader.uint32();
             continue;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.problem = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1699,6 +1713,7 @@ export const SmdDevice: MessageFns<SmdDevice> = {
       ? NvmeController.fromPartial(object.ctrlr)
       : undefined;
     message.ctrlrNamespaceId = object.ctrlrNamespaceId ?? 0;
+    message.problem = object.problem ?? undefined;
     return message;
   },
 };
