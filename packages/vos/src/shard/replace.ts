@@ -30,6 +30,7 @@ export async function vosPoolReplace(place: ShardFilesPlace, spared: readonly Uu
   const { uuid, scmBytes, nvmeBytes, formatVersion: version, flags } = superblock;
   await rm(dir + NEW, { recursive: true, force: true });
   await vosPoolCreate({ dir: dir + NEW, uuid, scmBytes, nvmeBytes, version, flags, ...(dataPath && { dataPath: dataPath + NEW }) });
+  if (dataPath) await syncPath(dirname(dataPath));
   if (spared.length > 0) {
     await carryOver(place, uuid, spared).catch(async (error: unknown) => {
       await vosPoolDestroy(dir + NEW);

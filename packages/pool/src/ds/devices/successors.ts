@@ -37,6 +37,7 @@ export class Successor {
     await createDurably(this.dir);
     if (dataPath !== undefined) await createDurably(dirname(dataPath));
     await vosPoolCreate({ ...shape, dir: this.dir, uuid: this.pool, ...(dataPath !== undefined && { dataPath }) });
+    if (dataPath !== undefined) await syncFolder(dirname(dataPath));
   }
 
   async settle(): Promise<void> {

@@ -135,6 +135,7 @@ export class PoolStorage {
 
   /** Makes a built pool appear: from here on it survives a restart. */
   async publish(pool: Uuid): Promise<void> {
+    await Promise.all(this.dataDirectories().flatMap((directory) => [syncFolder(join(directory, pool)), syncFolder(directory)]));
     await rename(this.newborn(pool), this.dir(pool));
     await syncFolder(this.engine.storageDir);
   }
