@@ -28,6 +28,8 @@ export type Boot<M> = (process: SimProcess<M>) => void;
 export class SimProcess<M> implements EventOwner {
   readonly clock: SimClock;
   readonly disk: SimDisk;
+  /** Further disks, by the absolute path at which each appears. Open files stay on a disk that is removed. */
+  readonly mounts = new Map<string, SimDisk>();
   /** Chance for the program under test. */
   readonly random: Random;
   isUp = false;
@@ -48,7 +50,18 @@ export class SimProcess<M> implements EventOwner {
   ) {
     this.clock = new SimClock(world.scheduler, this);
     this.random = world.randomOf(`process ${name}`);
-    this.disk = new SimDisk(name, world.scheduler, this, world.randomOf(`disk ${name}`), () => world.usePromises());
+    this.disk = this.newDisk(name);
+  }
+
+  /** Its own, and the mounted ones. */
+  get disks(): SimDisk[] {
+    return [this.disk, ...this.mounts.values()];
+  }
+
+  /** An empty disk for `mounts`. */
+  newDisk(name: string): SimDisk {
+    const { world } = this;
+    return new SimDisk(name, world.scheduler, this, world.randomOf(`disk ${name}`), () => world.usePromises());
   }
 
   /** Sends to a process; fire and forget. */
@@ -88,7 +101,7 @@ export class SimProcess<M> implements EventOwner {
     this.isUp = false;
     this.onMessage = undefined;
     this.stalledUntilMs = 0;
-    if (isPowerLoss) this.disk.crash();
+    if (isPowerLoss) for (const disk of this.disks) disk.crash();
     this.world.scheduler.trace.note(this.world.scheduler.nowMs, `${isPowerLoss ? 'crash' : 'kill'} ${this.name}`);
     this.onEnd?.(isPowerLoss);
   }

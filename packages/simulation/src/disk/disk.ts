@@ -36,6 +36,17 @@ export class SimDisk {
     private readonly usePromises: () => void,
   ) {}
 
+  /** Makes it an empty file system to be mounted at `path`, or with `deviceBytes` a blank block device of that name. */
+  format(path: string, deviceBytes?: number): this {
+    const root = new Inode(deviceBytes === undefined);
+    root.isBlockDevice = deviceBytes !== undefined;
+    root.truncate(deviceBytes ?? 0);
+    const directory = new Directory();
+    directory.change([{ name: path, inode: root }]);
+    this.directory = directory.copy();
+    return this;
+  }
+
   /** Names of the files, sorted. */
   list(): string[] {
     return this.directory.names();

@@ -17,6 +17,7 @@ export class Inode {
   private pending: Pending[] = [];
   /** Content that is not modelled as bytes: an immutable value that is durable when it is set. */
   attachment: unknown;
+  isBlockDevice = false;
 
   constructor(
     readonly isDirectory = false,
@@ -27,6 +28,7 @@ export class Inode {
   copy(): Inode {
     const copy = new Inode(this.isDirectory, this.blocks.copy());
     [copy.cached, copy.durable, copy.attachment] = [this.cached.copy(), this.cached.copy(), this.attachment];
+    copy.isBlockDevice = this.isBlockDevice;
     return copy;
   }
 

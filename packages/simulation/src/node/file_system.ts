@@ -19,10 +19,15 @@ const FIRST_FD = 3;
 const BLOCK_BYTES = 512;
 const ROOT = new Inode(true);
 
+/** A path or a file descriptor. */
+export type Place = string | number;
+
 interface OpenFile {
+  readonly disk: SimDisk;
   readonly inode: Inode;
   readonly flags: number;
   position: number;
+  isLocked?: boolean;
 }
 
 /** The part of `fs.Stats` that is simulated. */
@@ -43,8 +48,8 @@ export function systemError(code: keyof typeof os.errno, subject: string): NodeJ
 }
 
 /**
- * The system calls of one process on a `SimDisk`, whose names are absolute paths here. They take no time, and throw errors with a `code`.
- * A file's `fsync` does not make its name durable; that of any directory makes all names durable, as a journal does.
+ * The system calls of one process on its disks, whose names are absolute paths here. They take no time, and throw errors with a `code`.
+ * A file's `fsync` does not make its name durable; that of any directory makes all names of its disk durable, as a journal does.
  * On a full disk, whatever needs a new block fails with ENOSPC, and freed blocks go to another writer. Names and empty files need none.
  */
 export class SimFileSystem {
@@ -56,17 +61,18 @@ export class SimFileSystem {
   constructor(
     private readonly disk: SimDisk,
     private readonly caller: () => () => void = () => () => undefined,
+    private readonly mounts: ReadonlyMap<string, SimDisk> = new Map(),
   ) {}
 
-  get isFull(): boolean {
-    return this.disk.isFull;
+  isFull(place: Place): boolean {
+    return this.diskOf(place).isFull;
   }
 
   /** Makes a call as an asynchronous request: with the disk's latency, stalls and errors. See `SimDisk.perform`. */
-  async request<T>(op: DiskOp, begin: () => T, end?: () => void, onFail?: () => void): Promise<T> {
+  async request<T>(place: Place, op: DiskOp, begin: () => T, end?: () => void, onFail?: () => void): Promise<T> {
     const enter = this.caller();
     try {
-      return await this.disk.perform(op, begin, end, onFail);
+      return await this.diskOf(place).perform(op, begin, end, onFail);
     } catch (error) {
       throw isDaosError(error) ? systemError('EIO', error.detail) : error;
     } finally {
@@ -81,30 +87,37 @@ export class SimFileSystem {
 
   find(path: string): Inode | undefined {
     const name = resolve('/', path);
-    return name === '/' ? ROOT : this.disk.directory.get(name);
+    return name === '/' ? ROOT : this.diskOf(name).directory.get(name);
   }
 
-  inodeOf(fd: number): Inode {
-    return this.fileOf(fd).inode;
+  inodeOf(place: Place): Inode {
+    return typeof place === 'string' ? this.existing(place) : this.fileOf(place).inode;
   }
 
   open(path: string, how: string | number = 'r'): number {
     const flags = typeof how === 'number' ? how : FLAGS[how];
     if (flags === undefined) throw systemError('EINVAL', `the flags ${how} are not simulated`);
-    if (flags & O_EXCL && this.find(path)) throw systemError('EEXIST', path);
+    if (flags & O_CREAT && flags & O_EXCL && this.find(path)) throw systemError('EEXIST', path);
     const inode = flags & O_CREAT ? (this.find(path) ?? this.add(path, new Inode())) : this.existing(path);
     if (inode.isDirectory && flags & (O_WRONLY | O_RDWR)) throw systemError('EISDIR', path);
+    if (flags & O_EXCL && this.opensOf(inode).some((file) => file.flags & O_EXCL)) throw systemError('EBUSY', path);
     if (flags & O_TRUNC) inode.blocks.free(0, Infinity);
     if (flags & O_TRUNC && inode.length > 0) {
       inode.truncate(0);
       inode.attachment = undefined;
     }
-    this.files.set(this.nextFd, { inode, flags, position: 0 });
+    this.files.set(this.nextFd, { disk: this.diskOf(path), inode, flags, position: 0 });
     return this.nextFd++;
   }
 
   close(fd: number): void {
     if (!this.files.delete(fd)) throw systemError('EBADF', `descriptor ${fd}`);
+  }
+
+  /** As `flock` with `LOCK_EX | LOCK_NB`. */
+  tryLock(fd: number): boolean {
+    const file = this.fileOf(fd);
+    return (file.isLocked ||= !this.opensOf(file.inode).some(({ isLocked }) => isLocked));
   }
 
   read(fd: number, into: Uint8Array, position?: number | null): number {
@@ -117,7 +130,7 @@ export class SimFileSystem {
   write(fd: number, bytes: Uint8Array, position?: number | null): number {
     const file = this.fileOf(fd);
     const offset = file.flags & O_APPEND ? file.inode.length : (position ?? file.position);
-    const fitting = this.fittingBytes(file.inode, offset, bytes.length);
+    const fitting = this.fittingBytes(fd, file.inode, offset, bytes.length);
     if (fitting > 0) file.inode.write(offset, bytes.subarray(0, fitting));
     if (fitting < bytes.length) throw systemError('ENOSPC', 'no space left on device, write');
     if (typeof position !== 'number') file.position += bytes.length;
@@ -125,31 +138,32 @@ export class SimFileSystem {
   }
 
   /** As `fallocate` with `FALLOC_FL_KEEP_SIZE`. */
-  allocate(inode: Inode, offset: number, length: number): void {
-    if (this.fittingBytes(inode, offset, length) < length) throw systemError('ENOSPC', 'no space left on device, fallocate');
+  allocate(place: Place, offset: number, length: number): void {
+    const inode = this.inodeOf(place);
+    if (this.fittingBytes(place, inode, offset, length) < length) throw systemError('ENOSPC', 'no space left on device, fallocate');
     inode.blocks.allocate(offset, length);
   }
 
   /** With `O_DSYNC` the bytes are durable when it resolves, and a power loss before that can tear them. */
   writeAsync(fd: number, bytes: Uint8Array, position?: number | null): Promise<number> {
-    const { inode, flags } = this.fileOf(fd);
-    if (!(flags & O_DSYNC)) return this.request('write', () => this.write(fd, bytes, position));
+    const { disk, inode, flags } = this.fileOf(fd);
+    if (!(flags & O_DSYNC)) return this.request(fd, 'write', () => this.write(fd, bytes, position));
     let mark: ReadonlySet<object> = new Set();
     const write = (): number => {
       this.write(fd, bytes, position);
       mark = inode.markLast();
       return bytes.length;
     };
-    const lose = (): void => this.disk.loseSome(inode, mark);
-    return this.request('fsync', write, () => inode.persist(mark), lose);
+    const lose = (): void => disk.loseSome(inode, mark);
+    return this.request(fd, 'fsync', write, () => inode.persist(mark), lose);
   }
 
   sync(fd: number): Promise<void> {
-    const { disk } = this;
-    const inode = this.inodeOf(fd);
+    const { disk, inode } = this.fileOf(fd);
     const [names, mark] = [disk.directory.mark(), inode.mark()];
     const persist = (): void => (inode.isDirectory ? disk.directory.persist(names) : inode.persist(mark));
     return this.request(
+      fd,
       'fsync',
       () => undefined,
       persist,
@@ -157,18 +171,24 @@ export class SimFileSystem {
     );
   }
 
-  stat(inode: Inode): SimStats {
+  stat(place: Place): SimStats {
+    const [disk, inode] = [this.diskOf(place), this.inodeOf(place)];
     if (!this.numbers.has(inode)) this.numbers.set(inode, this.numbers.size + 1);
-    const { directory } = this.disk;
+    const { directory } = disk;
     return {
       get nlink() {
         return directory.names().filter((name) => directory.get(name) === inode).length;
       },
-      ...{ dev: 1, ino: this.numbers.get(inode) ?? 0, size: inode.length, blocks: inode.storedBytes / BLOCK_BYTES },
       ...{
-        isFile: () => !inode.isDirectory,
+        dev: 1 + [this.disk, ...this.mounts.values()].indexOf(disk),
+        ino: this.numbers.get(inode) ?? 0,
+        size: inode.length,
+        blocks: inode.storedBytes / BLOCK_BYTES,
+      },
+      ...{
+        isFile: () => !inode.isDirectory && !inode.isBlockDevice,
         isDirectory: () => inode.isDirectory,
-        isBlockDevice: () => false,
+        isBlockDevice: () => inode.isBlockDevice,
         isSymbolicLink: () => false,
       },
     };
@@ -197,6 +217,7 @@ export class SimFileSystem {
   }
 
   link(from: string, to: string): void {
+    this.checkSameDisk(from, to);
     this.add(to, this.existing(from));
   }
 
@@ -204,11 +225,12 @@ export class SimFileSystem {
     const [source, target] = [resolve('/', from), resolve('/', to)];
     const [inode, replaced] = [this.existing(source), this.find(target)];
     this.checkParent(target);
+    this.checkSameDisk(source, target);
     if (inode === replaced) return;
     if (target.startsWith(`${source}/`)) throw systemError('EINVAL', to);
     if (replaced && replaced.isDirectory !== inode.isDirectory) throw systemError(inode.isDirectory ? 'ENOTDIR' : 'EISDIR', to);
     if (this.below(target).length > 0) throw systemError('ENOTEMPTY', to);
-    this.disk.directory.change(
+    this.diskOf(source).directory.change(
       [source, ...this.below(source)].flatMap((name) => [
         { name, inode: undefined },
         { name: target + name.slice(source.length), inode: this.find(name) },
@@ -220,23 +242,42 @@ export class SimFileSystem {
   remove(path: string, { recursive = false, force = false }: { readonly recursive?: boolean; readonly force?: boolean } = {}): void {
     if (force && !this.find(path)) return;
     if (this.existing(path).isDirectory && !recursive) throw systemError('EISDIR', path);
-    for (const name of [...this.below(path).reverse(), resolve('/', path)]) this.disk.directory.change([{ name, inode: undefined }]);
+    for (const name of [...this.below(path).reverse(), resolve('/', path)])
+      this.diskOf(path).directory.change([{ name, inode: undefined }]);
   }
 
-  private fittingBytes(inode: Inode, offset: number, length: number): number {
-    return this.isFull ? inode.blocks.ownedBytes(offset, length) : length;
+  /** A request for a descriptor that is not open takes the time of the first disk to fail. */
+  private diskOf(place: Place): SimDisk {
+    if (typeof place === 'number') return this.files.get(place)?.disk ?? this.disk;
+    for (const [path, disk] of this.mounts) if (`${resolve('/', place)}/`.startsWith(`${path}/`)) return disk;
+    return this.disk;
+  }
+
+  private opensOf(inode: Inode): OpenFile[] {
+    return [...this.files.values()].filter((file) => file.inode === inode);
+  }
+
+  private checkSameDisk(from: string, to: string): void {
+    if (this.diskOf(from) !== this.diskOf(to)) throw systemError('EXDEV', to);
+  }
+
+  private fittingBytes(place: Place, inode: Inode, offset: number, length: number): number {
+    if (inode.isBlockDevice) return Math.max(0, Math.min(length, inode.length - offset));
+    return this.isFull(place) ? inode.blocks.ownedBytes(offset, length) : length;
   }
 
   private below(path: string): string[] {
     const prefix = resolve('/', path).replace(/\/?$/, '/');
-    return this.disk.directory.names().filter((name) => name.startsWith(prefix));
+    return this.diskOf(path)
+      .directory.names()
+      .filter((name) => name.startsWith(prefix));
   }
 
   private add(path: string, inode: Inode): Inode {
     this.checkParent(path);
     if (this.find(path)) throw systemError('EEXIST', path);
-    if (inode.isDirectory && this.isFull) throw systemError('ENOSPC', path);
-    this.disk.directory.change([{ name: resolve('/', path), inode }]);
+    if (inode.isDirectory && this.isFull(path)) throw systemError('ENOSPC', path);
+    this.diskOf(path).directory.change([{ name: resolve('/', path), inode }]);
     return inode;
   }
 

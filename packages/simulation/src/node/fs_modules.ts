@@ -18,12 +18,12 @@ function partOf(data: Data, offset = 0, length?: number): Uint8Array {
 
 function syncCalls(files: SimFileSystem) {
   const statSync = (path: string, { throwIfNoEntry = true } = {}): SimStats | undefined =>
-    throwIfNoEntry || files.find(path) ? files.stat(files.existing(path)) : undefined;
+    throwIfNoEntry || files.find(path) ? files.stat(path) : undefined;
   return {
     statSync,
     lstatSync: statSync,
-    fstatSync: (fd: number) => files.stat(files.inodeOf(fd)),
-    statfsSync: (path: string) => files.existing(path) && (files.isFull ? { ...STATFS, bfree: 0, bavail: 0 } : STATFS),
+    fstatSync: (fd: number) => files.stat(fd),
+    statfsSync: (path: string) => files.existing(path) && (files.isFull(path) ? { ...STATFS, bfree: 0, bavail: 0 } : STATFS),
     existsSync: (path: string) => files.find(path) !== undefined,
     openSync: (path: string, flags?: string | number) => files.open(path, flags),
     closeSync: (fd: number) => files.close(fd),
@@ -69,12 +69,12 @@ export function fsModule(files: SimFileSystem, print: (text: string) => void): o
       print(Buffer.from(bytes).toString());
       return bytes.length;
     },
-    open: withCallback((path: string, flags?: number) => files.request('read', () => files.open(path, flags))),
+    open: withCallback((path: string, flags?: number) => files.request(path, 'read', () => files.open(path, flags))),
     close: withCallback(async (fd: number) => files.close(fd)),
     fstat: withCallback(async (fd: number) => sync.fstatSync(fd)),
     fdatasync: withCallback((fd: number) => files.sync(fd)),
-    ftruncate: withCallback((fd: number, length: number) => files.request('write', () => sync.ftruncateSync(fd, length))),
-    read: withCallback((...args: Parameters<typeof sync.readSync>) => files.request('read', () => sync.readSync(...args))),
+    ftruncate: withCallback((fd: number, length: number) => files.request(fd, 'write', () => sync.ftruncateSync(fd, length))),
+    read: withCallback((...args: Parameters<typeof sync.readSync>) => files.request(args[0], 'read', () => sync.readSync(...args))),
     write: withCallback((fd: number, data: Data, offset: number, length: number, at: Position) =>
       files.writeAsync(fd, partOf(data, offset, length), at),
     ),
@@ -85,20 +85,21 @@ export function fsModule(files: SimFileSystem, print: (text: string) => void): o
 export function fsPromisesModule(files: SimFileSystem): object {
   const sync = syncCalls(files);
   const request =
-    <A extends unknown[], R>(op: 'read' | 'write', call: (...args: A) => R) =>
-    (...args: A): Promise<R> =>
-      files.request(op, () => call(...args));
+    <A extends unknown[], R>(op: 'read' | 'write', call: (path: string, ...args: A) => R) =>
+    (path: string, ...args: A): Promise<R> =>
+      files.request(path, op, () => call(path, ...args));
   const handleOf = (fd: number) => {
     const close = async (): Promise<void> => files.close(fd);
     return {
       ...{ fd, close, [Symbol.asyncDispose]: close, sync: () => files.sync(fd), datasync: () => files.sync(fd) },
       stat: async () => sync.fstatSync(fd),
-      readFile: request('read', () => Buffer.from(files.inodeOf(fd).read(0, Infinity))),
-      truncate: request('write', (length?: number) => sync.ftruncateSync(fd, length)),
-      read: request('read', (buffer: Uint8Array, offset?: number, length?: number, at?: Position) => ({
-        buffer,
-        bytesRead: sync.readSync(fd, buffer, offset, length, at),
-      })),
+      readFile: () => files.request(fd, 'read', () => Buffer.from(files.inodeOf(fd).read(0, Infinity))),
+      truncate: (length?: number) => files.request(fd, 'write', () => sync.ftruncateSync(fd, length)),
+      read: (buffer: Uint8Array, offset?: number, length?: number, at?: Position) =>
+        files.request(fd, 'read', () => ({
+          buffer,
+          bytesRead: sync.readSync(fd, buffer, offset, length, at),
+        })),
       write: async (data: Data, offset?: number, length?: number, at?: Position) => ({
         bytesWritten: await files.writeAsync(fd, partOf(data, offset, length), at),
       }),
@@ -122,7 +123,7 @@ export function fsPromisesModule(files: SimFileSystem): object {
 
 /** The file operations of `@daos/native`'s addon, for a kernel without io_uring and direct I/O. */
 export function addonFileCalls(files: SimFileSystem): object {
-  const done = (): Promise<number> => files.request('write', () => 0);
+  const done = (fd: number): Promise<number> => files.request(fd, 'write', () => 0);
   const writeRuns = (fd: number, offsets: readonly number[], counts: readonly number[], buffers: readonly Uint8Array[]): void => {
     const left = [...buffers];
     offsets.forEach((offset, run) => files.write(fd, Buffer.concat(left.splice(0, counts[run])), offset));
@@ -134,15 +135,16 @@ export function addonFileCalls(files: SimFileSystem): object {
       return 0;
     },
     ...{ lockTake: (path: string) => files.existing(path), lockRelease: () => undefined },
+    tryLock: (fd: number) => files.tryLock(fd),
     size: (fd: number) => files.inodeOf(fd).length,
-    read: (fd: number, offset: number, into: Uint8Array) => files.request('read', () => files.read(fd, into, offset)),
+    read: (fd: number, offset: number, into: Uint8Array) => files.request(fd, 'read', () => files.read(fd, into, offset)),
     // Every other page is not in the page cache.
     readNow: (fd: number, offset: number, into: Uint8Array) => (offset & STATFS.bsize ? -1 : files.read(fd, into, offset)),
-    allocate: (fd: number, offset: number, length: number) =>
-      files.request('write', () => files.allocate(files.inodeOf(fd), offset, length)),
-    punchHole: (fd: number, offset: number, length: number) => files.request('write', () => files.inodeOf(fd).punchHole(offset, length)),
+    allocate: (fd: number, offset: number, length: number) => files.request(fd, 'write', () => files.allocate(fd, offset, length)),
+    punchHole: (fd: number, offset: number, length: number) =>
+      files.request(fd, 'write', () => files.inodeOf(fd).punchHole(offset, length)),
     write: async (fd: number, offsets: number[], counts: number[], buffers: Uint8Array[], isSynced: boolean) => {
-      await files.request('write', () => writeRuns(fd, offsets, counts, buffers));
+      await files.request(fd, 'write', () => writeRuns(fd, offsets, counts, buffers));
       if (isSynced) await files.sync(fd);
     },
     uringOpen: () => {

@@ -29,7 +29,7 @@ export class SimHost {
     readonly process: SimProcess<never>,
     readonly options: HostOptions,
   ) {
-    this.files = new SimFileSystem(process.disk, () => options.program.current.enter);
+    this.files = new SimFileSystem(process.disk, () => options.program.current.enter, process.mounts);
     this.pid = PIDS_PER_INCARNATION * process.incarnation + process.id;
     this.tcp = options.internet.attach(process);
     process.onEnd = (isPowerLoss) => this.tcp.end(isPowerLoss);

@@ -44,13 +44,12 @@ export function lmdbModule(files: SimFileSystem): object {
     const options = typeof first === 'string' ? { ...second, path: first } : first;
     const fd = files.open(options.path ?? '', 'a');
     const inode = files.inodeOf(fd);
-    files.close(fd);
     if (inode.length === 0) {
-      files.allocate(inode, 0, HEADER_PAGES * PAGE_BYTES);
+      files.allocate(fd, 0, HEADER_PAGES * PAGE_BYTES);
       inode.write(0, HEADER);
       inode.persist(inode.mark());
     }
-    return new Store(new Environment(files, inode), '', options);
+    return new Store(new Environment(files, fd, inode), '', options);
   };
   return { ABORT, open };
 }
@@ -64,6 +63,7 @@ class Environment {
 
   constructor(
     private readonly files: SimFileSystem,
+    private readonly fd: number,
     private readonly inode: Inode,
   ) {}
 
@@ -100,7 +100,7 @@ class Environment {
     const writes = (this.queued = [] as (() => void)[]);
     action();
     const commit = (): void => this.transaction(() => writes.forEach((write) => write()));
-    const committed = this.batches.then(() => this.files.request('fsync', () => true, commit));
+    const committed = this.batches.then(() => this.files.request(this.fd, 'fsync', () => true, commit));
     this.batches = committed.catch(() => undefined);
     return committed.then(() => this.files.idle()).then(() => true);
   }
@@ -110,7 +110,7 @@ class Environment {
     const { inode, committed } = this;
     const bytes = PAGE_BYTES * [...committed.values(), ...changed.values()].reduce((sum, rows) => sum + pagesOf(rows), HEADER_PAGES);
     if (bytes > inode.length) {
-      this.files.allocate(inode, inode.length, bytes - inode.length);
+      this.files.allocate(this.fd, inode.length, bytes - inode.length);
       inode.truncate(bytes);
       inode.persist(inode.mark());
     }

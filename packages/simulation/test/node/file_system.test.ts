@@ -15,7 +15,7 @@ afterAll(() => fs.rmSync(dir, { recursive: true }));
 function hostOf(seed: number) {
   const simulation = new Simulation({ seed });
   const host = simulation.process('host', () => {});
-  const files = new SimFileSystem(host.disk);
+  const files = new SimFileSystem(host.disk, undefined, host.mounts);
   return { simulation, host, files, simulated: fsModule(files, () => {}) as typeof fs };
 }
 
@@ -62,7 +62,7 @@ it('a full disk accepts only writes to blocks that a file owns, also after a pow
   const fd = files.open('/file', 'w');
   const write = (block: number) => () => files.write(fd, Buffer.alloc(4096, 1), 4096 * block);
   files.write(fd, Buffer.alloc(4096), 0);
-  files.allocate(files.inodeOf(fd), 2 * 4096, 3 * 4096);
+  files.allocate(fd, 2 * 4096, 3 * 4096);
   await simulation.complete('the flush', 1000, files.sync(files.open('/')));
   const free = host.disk.fill();
   host.disk.crash();
@@ -71,10 +71,37 @@ it('a full disk accepts only writes to blocks that a file owns, also after a pow
   expect(simulated.statfsSync('/').bavail).toBe(0);
   files.inodeOf(fd).punchHole(0, 4096);
   simulated.ftruncateSync(fd, 3 * 4096);
-  const refused = [...[0, 1, 3, 4].map(write), () => files.mkdir('/dir'), () => files.allocate(files.inodeOf(fd), 0, 1 << 20)];
+  const refused = [...[0, 1, 3, 4].map(write), () => files.mkdir('/dir'), () => files.allocate(fd, 0, 1 << 20)];
   for (const call of refused) expect(call).toThrow('ENOSPC');
   free();
   for (const call of refused) expect(call).not.toThrow();
+});
+
+it('a mounted disk fails alone, and takes its files along when it is removed', async () => {
+  const { simulation, host, files } = hostOf(1);
+  const disk = host.newDisk('data').format('/data');
+  files.mkdir('/data');
+  host.mounts.set('/data', disk);
+  const fds = ['/data/file', '/database'].map((path) => files.open(path, 'w'));
+  expect(() => files.rename('/database', '/data/other')).toThrow('EXDEV');
+  expect(files.list('/data')).toEqual(['file']);
+  host.mounts.delete('/data');
+  expect(files.list('/data')).toEqual([]);
+  disk.impair(1);
+  const flushes = await simulation.complete('the flushes', 1000, Promise.allSettled(fds.map((fd) => files.sync(fd))));
+  expect(flushes).toMatchObject([{ reason: { code: 'EIO' } }, { status: 'fulfilled' }]);
+});
+
+it('a block device has a fixed size, and one exclusive user', () => {
+  const { host, files } = hostOf(1);
+  host.mounts.set('/sdb', host.newDisk('sdb').format('/sdb', 8192));
+  const open = () => files.open('/sdb', fs.constants.O_RDWR | fs.constants.O_EXCL);
+  const fd = open();
+  expect(files.stat(fd).isBlockDevice()).toBe(true);
+  expect(() => files.write(fd, Buffer.alloc(8192), 4096)).toThrow('ENOSPC');
+  expect(open).toThrow('EBUSY');
+  files.close(fd);
+  expect(open).not.toThrow();
 });
 
 it('a power loss keeps a write with O_DSYNC, and can lose a plain write and a name that was not flushed', async () => {

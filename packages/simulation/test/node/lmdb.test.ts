@@ -55,7 +55,7 @@ it('on a full disk, a store grows into its reserved blocks, and a transaction th
   const files = new SimFileSystem(disk);
   const store: Store = (lmdbModule(files) as typeof Lmdb).open('/db', OPTIONS);
   const key = Buffer.from('key');
-  files.allocate(files.existing('/db'), 0, 65_536);
+  files.allocate('/db', 0, 65_536);
   disk.fill();
   store.putSync(key, Buffer.alloc(20_000));
   expect(() => store.putSync(key, Buffer.alloc(50_000))).toThrow('ENOSPC');
