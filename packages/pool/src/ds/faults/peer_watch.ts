@@ -22,12 +22,15 @@ const PROBE_PAUSE_MS = 500;
 const REPORT_AFTER_MS = 4000;
 /** Probing ends when nothing has needed the peer for this long. */
 const FORGET_MS = 60_000;
+const PATROL_MS = 3000;
 const MODULE = POOL_LEASE.opcode >>> 24;
 const VERSION = (POOL_LEASE.opcode >>> 16) & 0xff;
 
 /** Tells a broken link from a slow request: a peer that has delayed or failed a request is probed until it replies on all its ports. */
 export class PeerWatch {
   private readonly suspects = new Map<number, Suspect>();
+  /** By rank, for all pools together. */
+  private readonly patrolledMs = new Map<number, number>();
 
   constructor(
     private readonly xs: Xstream,
@@ -39,6 +42,19 @@ export class PeerWatch {
     const known = this.suspects.get(rank);
     if (known) known.suspectedMs = nowMs;
     else if (rank !== this.xs.engine.rank) void this.watch(rank, { suspectedMs: nowMs, failingSinceMs: nowMs });
+  }
+
+  /**
+   * Now and then probes the one of a pool's `ranks` that follows this rank. Without that, no server would notice the blocked port of a
+   * target that leads all the writes which are waiting: only clients send to it.
+   */
+  patrol(ranks: readonly number[]): void {
+    const own = ranks.indexOf(this.xs.engine.rank);
+    const next = ranks[(own + 1) % ranks.length];
+    const nowMs = performance.now();
+    if (own < 0 || next === undefined || nowMs - (this.patrolledMs.get(next) ?? -Infinity) < PATROL_MS) return;
+    this.patrolledMs.set(next, nowMs);
+    this.suspect(next);
   }
 
   unreachable(): (Endpoint & { readonly seconds: number })[] {

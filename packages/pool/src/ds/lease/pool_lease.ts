@@ -32,6 +32,7 @@ export class PoolLease {
   private readonly holder: LeaseHolder;
   private readonly complaints = new RateLimit(COMPLAINT_MS);
   private ticker: NodeJS.Timeout | undefined;
+  private servingRanks: readonly number[] = [];
   private isAlone = false;
   private fenced = false;
   private marking: Promise<void> | undefined;
@@ -114,7 +115,10 @@ export class PoolLease {
   }
 
   start(mapVersion: number): void {
-    this.ticker = setInterval(() => this.faults.poll(), RENEW_MS);
+    this.ticker = setInterval(() => {
+      this.faults.poll();
+      this.system.peers.patrol(this.servingRanks);
+    }, RENEW_MS);
     this.mapAdopted(mapVersion);
   }
 
@@ -128,6 +132,7 @@ export class PoolLease {
     this.mapVersion = mapVersion;
     const map = this.system.serviceRecord(this.pool) && this.system.lookup(this.pool).map;
     this.isAlone = map?.ranks().length === 1;
+    this.servingRanks = map?.servingRanks() ?? [];
     if (map) this.image.follow(map);
     this.noteServing();
     void this.renew();
