@@ -29,6 +29,8 @@ export class Administrator {
   private readonly removed = new Set<number>();
   /** Ranks whose devices may have become faulty. */
   readonly suspectDisks = new Set<number>();
+  /** A device that `returnDevices` leaves alone. */
+  deviceUnderRepair: string | undefined;
   private emptyBytesPerTarget = 0;
   private pendingCommands = 0;
   private isRestored = false;
@@ -79,13 +81,29 @@ export class Administrator {
     for (const rank of this.suspectDisks) await this.returnDevice(rank);
   }
 
+  /** A device of the rank is being replaced. If that command cannot reintegrate its targets, it leaves that to the administrator. */
+  expectReturnOf(rank: number): void {
+    this.removed.add(rank);
+    this.mayHaveLostPlainData = true;
+  }
+
+  /** As `ControlPlane.call`, with a timeout. */
+  callRank<Req, Resp extends { status: number }>(
+    rank: number,
+    method: number,
+    request: readonly [MessageType<Req>, object],
+    response: MessageType<Resp>,
+  ): Promise<Resp> {
+    const timeout = this.sleep(CALL_MS_MAX).then(() => Promise.reject(new DaosError('TIMEDOUT', `dRPC method ${method}`)));
+    return Promise.race([this.cluster.control.call(rank, method, request, response), timeout]);
+  }
+
   private async returnDevice(rank: number): Promise<void> {
     const { control } = this.cluster;
     const { devices } = await control.call(rank, MgmtMethod.SMD_LIST_DEVS, [SmdDevReq, {}], SmdDevResp);
     for (const { uuid, ctrlr } of devices) {
-      if (ctrlr?.devState !== NvmeDevState.EVICTED) continue;
-      this.removed.add(rank);
-      this.mayHaveLostPlainData = true;
+      if (ctrlr?.devState !== NvmeDevState.EVICTED || uuid === this.deviceUnderRepair) continue;
+      this.expectReturnOf(rank);
       await control.call(rank, MgmtMethod.DEV_REPLACE, [DevReplaceReq, { oldDevUuid: uuid, newDevUuid: uuid }], DevManageResp);
     }
   }
@@ -141,8 +159,6 @@ export class Administrator {
     for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
     const isExpected = (text: string): boolean =>
       text.startsWith('warning') ||
-      // Its workload abandons some rewrites on purpose.
-      text.startsWith('container rewritten is read-only') ||
       (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST)) ||
       (this.isRestored && text.includes(IS_LOST));
     return [
@@ -184,8 +200,7 @@ export class Administrator {
     const ranks = control.readyRanks();
     const tierBytes = settings.bytesPerTarget.map((bytes) => BigInt(bytes * settings.targets));
     const request = { id: POOL_UUID, svcRanks: control.poolService.ranks, tierBytes, ...fields };
-    const timeout = this.sleep(CALL_MS_MAX).then(() => Promise.reject(new DaosError('TIMEDOUT', `dRPC method ${method}`)));
-    return Promise.race([control.call(ranks[simulation.random.below(ranks.length)] ?? 0, method, [type, request], response), timeout]);
+    return this.callRank(ranks[simulation.random.below(ranks.length)] ?? 0, method, [type, request], response);
   }
 }
 

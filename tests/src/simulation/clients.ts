@@ -33,10 +33,11 @@ const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
 const EXCUSED =
   /did not succeed within|in all \d+ attempts within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD|CANCELED)\b|^DfsError: (EIO|ETIMEDOUT)/;
 const NO_SPACE = /DER_NOSPACE\b|^DfsError: ENOSPC/;
+const IO_ERROR = /DER_NVME_IO\b/;
 const FAULTY_DEVICE = /DER_NVME_IO\b.*: device \S+ is FAULTY/;
 const EXCUSED_BY_THEME: Partial<Record<Theme, RegExp>> = {
-  ioErrors: /DER_NVME_IO\b/,
-  deadDisk: /DER_NVME_IO\b/,
+  ioErrors: IO_ERROR,
+  deadDisk: IO_ERROR,
   fullPool: NO_SPACE,
 };
 /** Without redundancy, a commit can lose every target that could tell its outcome. */
@@ -217,6 +218,7 @@ export class Clients {
 export function isExplained(error: string, { settings, mayHaveFaultyDevice }: Cluster): boolean {
   const { isMixed, theme, fullDisks } = settings;
   if (mayHaveFaultyDevice && FAULTY_DEVICE.test(error)) return true;
+  if (mayHaveFaultyDevice && settings.devices && IO_ERROR.test(error)) return true;
   if (fullDisks && NO_SPACE.test(error)) return true;
   return EXCUSED.test(error) || (isMixed && error.endsWith(WRITERS_LOST)) || (theme && EXCUSED_BY_THEME[theme]?.test(error)) === true;
 }

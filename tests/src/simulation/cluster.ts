@@ -2,6 +2,7 @@ import type { RunningEngine, startEngine } from '@daos/engine';
 import { InvariantError, SimHost, SimInternet, type SimProcess, type SimProgram, type SimThread, type Simulation } from '@daos/simulation';
 
 import { ControlPlane } from './control_plane.js';
+import { BLKID, STORAGE_DIR, dataTierOf } from './devices/data_disks.js';
 import { DRPC_MODULE, nativeModule } from './program.js';
 import { serverNames, type Settings } from './settings.js';
 import { STORED_USE, storedUseModule } from './stored_use.js';
@@ -54,6 +55,7 @@ export class Cluster {
       },
       module: (name, thread) => {
         if (name === STORED_USE) return storedUseModule(thread);
+        if (name === 'child_process') return BLKID;
         return name === DRPC_MODULE ? this.control.drpcModule(thread) : nativeModule(name, thread);
       },
       onExit: () => simulation.after(RESTART_MS, () => host.release()),
@@ -104,17 +106,19 @@ export class Cluster {
     this.engines.delete(host);
     const node = this.launch(host);
     const thread = node.main;
-    const storage = { storageDir: '/daos/scm', dataDir: '/daos/data', socketDir: '/run' };
-    node.files.mkdir(storage.dataDir, { recursive: true });
     const options = {
       modules: [...MODULES, { url: STORED_USE, exportName: 'module' }],
       targetCount: this.settings.targets,
       host: host.name,
       port: FABRIC_PORT,
-      ...storage,
+      storageDir: STORAGE_DIR,
+      socketDir: '/run',
     };
     try {
-      const engine = await thread.run(() => thread.require<{ startEngine: typeof startEngine }>('@daos/engine').startEngine(options));
+      const engine = await thread.run(async () => {
+        const tier = await dataTierOf(thread, this.settings.devices);
+        return thread.require<{ startEngine: typeof startEngine }>('@daos/engine').startEngine({ ...options, ...tier });
+      });
       this.engines.set(host, { engine, thread });
       await engine.ended;
     } catch (error) {

@@ -3,6 +3,7 @@ import { generateFaults, type Fault } from '@daos/simulation';
 
 import type { Administrator } from './administrator.js';
 import { FABRIC_PORT, type Cluster, type Host } from './cluster.js';
+import { imageOf } from './devices/data_disks.js';
 import { serverNames, settingsOf, type Settings } from './settings.js';
 
 export const CLIENTS = ['client0', 'client1'];
@@ -86,7 +87,33 @@ export function faultsOf(seed: number, secondsMax?: number): Fault[] {
     ),
     ...fullDisksOf(seed, settings, ofServers.slice(rounds - 1)).map((fault) => ({ ...fault, ...after(rounds) })),
     ...hangsOf(seed, settings, secondsMax === undefined ? HANG_MS : plan.forMsMax).map((fault) => ({ ...fault, ...after(rounds + 1) })),
+    ...deviceFaultsOf(seed, settings, secondsMax === undefined ? GRAY_MS : plan.forMsMax).map((fault) => ({
+      ...fault,
+      ...after(settings.devices?.beside === 'all' ? 1 : rounds + 1 + Number(settings.hangs)),
+    })),
   ];
+}
+
+/** The fault of a data device, and the one that it coincides with in a round of its own. */
+function deviceFaultsOf(seed: number, settings: Settings, forMsMax: number): Fault[] {
+  if (!settings.devices) return [];
+  const {
+    ranks,
+    devices: { fault, beside },
+  } = settings;
+  const random = seededRandom(seed ^ 0xdef7);
+  const rank = random.below(ranks);
+  const other = beside === 'otherRestart' ? (rank + 1 + random.below(ranks - 1)) % ranks : rank;
+  const [process = '', companion = ''] = [rank, other].map((one) => serverNames(settings)[one]);
+  // Only a long stall makes a device faulty.
+  const forMs = Math.ceil(forMsMax * random.next() ** (fault === 'deviceStall' ? 0.3 : 3));
+  const at = random.below(beside === 'all' ? OVERLAP_MS : 2 * RESTART_MS_MAX);
+  const broken: Fault = { at, kind: 'custom', args: { name: fault, process, forMs } };
+  if (beside === 'all' || beside === 'nothing') return [broken];
+  const name = beside === 'oldImage' ? beside : ['stop', 'stop', 'kill'][random.below(4)];
+  const args = { process: companion, forMs: Math.ceil(forMsMax * random.next() ** 2) };
+  const start = { at: random.below(RESTART_MS_MAX) };
+  return [broken, name ? { ...start, kind: 'custom', args: { name, ...args } } : { ...start, kind: 'crash', args }];
 }
 
 /** Disks fill up before or during the `others`, and then their servers restart. */
@@ -174,7 +201,10 @@ export function defineFaults(cluster: Cluster, admin: Administrator, fillPool: (
   define('stop', (host, forMs) => void cluster.stop(host, () => simulation.after(forMs, () => host.release())));
   define('brokenLink', (host) => cut([host], (id) => id === (host.id + 1) % servers.length));
   define('blockedPort', (host) => internet.block(host, FABRIC_PORT + FIRST_TARGET_TAG));
-  define('ioErrors', (host) => host.disk.impair(IO_ERROR_RATE));
+  define('ioErrors', (host) => {
+    const ends = host.disks.map((disk) => disk.impair(IO_ERROR_RATE));
+    return () => ends.forEach((end) => end());
+  });
   define('deadDisk', (host) => host.disk.impair(1));
   define('fullPool', (_, forMs) => void fillPool(forMs));
   define('isolation', (host) => {
@@ -189,10 +219,10 @@ export function defineFaults(cluster: Cluster, admin: Administrator, fillPool: (
   }
   define('extend', () => void (settings.hasSpare && admin.extend(settings.ranks)));
   define('oldImage', (host, forMs) => {
-    const image = host.disk.directory.copy();
+    const restore = imageOf(host);
     simulation.after(IMAGE_AGE_MS_MIN + forMs, () => {
       host.hold();
-      host.disk.directory = image;
+      restore();
       host.release();
     });
     return undefined;

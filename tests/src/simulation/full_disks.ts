@@ -19,7 +19,7 @@ export class FullDisks {
     private readonly cluster: Cluster,
     private readonly admin: Administrator,
   ) {
-    cluster.simulation.defineFault('fullDisk', (host) => void this.releases.push(host.disk.fill()));
+    cluster.simulation.defineFault('fullDisk', (host) => void this.releases.push(...host.disks.map((disk) => disk.fill())));
   }
 
   /** For when the other faults have ended: every engine has to serve its pool, and a new program has to work. */

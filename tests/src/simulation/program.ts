@@ -12,6 +12,7 @@ const PACKAGES = fileURLToPath(new URL('../../../../packages', import.meta.url))
 const BASE_URL = 'file:///daos/';
 const LIBRARIES = [
   'archive/internal',
+  'bio/internal',
   'common',
   'client',
   'client/internal',
@@ -27,6 +28,7 @@ const LIBRARIES = [
   'object/ds',
   'rebuild/ds',
 ];
+const DIRECT_POOL = 'new BufferPool(memoryBudget(DIRECT_POOL_BYTES))';
 const THREAD_SCRIPTS = ['swim/swim_thread.js', 'xstream/target_worker.js'];
 /**
  * Threads share the program's modules, so a thread's script becomes a function, and this state gets an instance per thread. What other
@@ -36,6 +38,7 @@ const FOR_THREADS: readonly SourceChange[] = [
   ...THREAD_SCRIPTS.map((name) => ({ file: `engine/dist/src/${name}`, from: 'void main();', to: 'export { main };' })),
   { file: 'vos/dist/src/shard/open_shards.js', from: 'new Map()', to: 'perThread(() => new Map())' },
   { file: 'bio/dist/src/buffer_pool.js', from: 'new BufferPool()', to: 'perThread(() => new BufferPool())' },
+  { file: 'bio/dist/src/direct_io.js', from: DIRECT_POOL, to: `perThread(() => ${DIRECT_POOL})` },
   // They would keep the engines of all earlier seeds in memory.
   { file: 'gurt/dist/src/telemetry/telemetry.js', from: '/* @__PURE__ */ new Set()', to: 'perThread(() => new Set())' },
   { file: 'cart/dist/src/net_metrics.js', from: '/* @__PURE__ */ new Map()', to: 'perThread(() => new Map())' },

@@ -3,6 +3,7 @@ import type { Fault, Scenario, SimProgram, Simulation } from '@daos/simulation';
 import { Administrator } from './administrator.js';
 import { Clients } from './clients.js';
 import { Cluster } from './cluster.js';
+import { BrokenDevice } from './devices/broken_device.js';
 import { HEALTHY, defineFaults, endOf, faultsOf, hostAtRiskOf, mustBeMasked } from './faults.js';
 import { runRestore } from './restore/restore.js';
 import { LostRank } from './lost_rank.js';
@@ -68,6 +69,12 @@ async function run(cluster: Cluster): Promise<Clients> {
   await simulation.runAsync(simulation.nowMs + CALM_MS);
   for (let count = 1; count <= Math.max(0, ...simulation.faults.map(({ after }) => after?.count ?? 0)); count++) {
     const faults = simulation.faults.filter(({ after }) => after?.count === count);
+    const device = await simulation.complete(
+      'the data for a device',
+      CALLS_MS_MAX,
+      BrokenDevice.prepare(cluster, admin, clients.first(), faults),
+    );
+    if (device && settings.devices?.isQuiet) await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
     const health = newcomers && (await simulation.complete('the health report', CALLS_MS_MAX, admin.query())).health;
     const starts = newcomers?.startDuring(faults, health).catch((error: unknown) => simulation.fail(error));
     for (const fault of faults) {
@@ -82,7 +89,9 @@ async function run(cluster: Cluster): Promise<Clients> {
     await simulation.runAsync(simulation.nowMs + Math.max(0, ...faults.map(endOf)) + 1);
     cluster.log('the faults have ended');
     if (newcomers) await simulation.complete('the check of full disks', 2 * CALLS_MS_MAX, fullDisks.checkAndFree(newcomers));
+    if (device) await simulation.complete('the repair of a device', Infinity, device.checkAndRepair());
     await simulation.complete('the recovery', Infinity, admin.untilHealthy());
+    if (device) await simulation.complete('the check of all copies', CALLS_MS_MAX, device.checkCopies());
     if (starts) await simulation.complete('a new program', CALLS_MS_MAX, starts);
   }
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());

@@ -7,11 +7,32 @@ const THEMES = { ioErrors: 0.12, deadDisk: 0.08, fullPool: 0.12, minutes: 0.01, 
 const SMALL_DATA_BYTES = 4 * MIB;
 /** Lower seeds are saved for the faults that they find, and have to keep their schedules. */
 const REWRITES_FROM_SEED = 884_000;
+const DEVICES_FROM_SEED = 880_000;
+const DEVICE_FAULTS = ['deadDevice', 'deviceErrors', 'deviceStall', 'missingDevice', 'staleDevice', 'evictedDevice'] as const;
 
 const WORKLOADS = ['lists', 'privateObjects', 'files', 'counter', 'attributes', 'overtaking', 'plainLists', 'pairs', 'growth'] as const;
 
 export type Theme = keyof typeof THEMES;
 export type WorkloadName = (typeof WORKLOADS)[number];
+export type DeviceFault = (typeof DEVICE_FAULTS)[number];
+
+/** The data devices of each engine, and what happens to one of them. */
+export interface DeviceSettings {
+  readonly storageClass: 'file' | 'kdev';
+  readonly count: number;
+  /** The position in `bdev_list` of the one that breaks. */
+  readonly slot: number;
+  readonly fault: DeviceFault;
+  /** What it coincides with: the seed's overlapping faults, or in a last round nothing, a restart, or an old image of its own rank. */
+  readonly beside: 'all' | 'nothing' | 'otherRestart' | 'ownRestart' | 'oldImage';
+  /** Whether the load ends before it. */
+  readonly isQuiet: boolean;
+  readonly remedy: 'return' | 'newDisk' | 'smallDiskFirst';
+  /** Whether the repair begins while other faults last. */
+  readonly isRepairedEarly: boolean;
+  /** Whether the engine crashes during the first `dmg storage replace nvme`. */
+  readonly isRepairInterrupted: boolean;
+}
 
 /** What a seed chooses before its run begins. */
 export interface Settings {
@@ -42,6 +63,8 @@ export interface Settings {
   readonly hasNewcomers: boolean;
   /** Whether a further container is rewritten, as by rollbacks. */
   readonly hasRewrites: boolean;
+  /** Without it, each server has one disk for both tiers. */
+  readonly devices?: DeviceSettings;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -64,7 +87,7 @@ export function settingsOf(seed: number): Settings {
     TIMESTAMPS: timestamps,
   };
   const dataBytes = (bytes: number): number => (theme === 'fullPool' ? SMALL_DATA_BYTES : bytes);
-  return {
+  return withDevices(seed, {
     ...{ ranks, theme, ...extras, ...additionsOf(seed, ranks) },
     hasSpare: pick(false, false, true),
     targets: pick(1, 1, 2),
@@ -74,7 +97,31 @@ export function settingsOf(seed: number): Settings {
     overlaps: pick(false, true),
     durability: pick('write', 'close'),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)])),
+  });
+}
+
+function withDevices(seed: number, settings: Settings): Settings {
+  const random = seededRandom(seed ^ 0xde26);
+  const pick = <T>(...choices: [T, ...T[]]): T => choices[random.below(choices.length)] as T;
+  if (seed < DEVICES_FROM_SEED || random.below(2) === 0) return settings;
+  const [count, targets] = pick<[number, number]>([2, 2], [2, 2], [2, 2], [2, 2], [2, 3], [3, 3]);
+  const storageClass = pick('file', 'kdev');
+  const fault = pick<DeviceFault>(...DEVICE_FAULTS);
+  // As for any old image, all data needs redundancy.
+  const ownRound = pick('nothing', 'otherRestart', 'otherRestart', 'otherRestart', 'ownRestart', settings.isMixed ? 'nothing' : 'oldImage');
+  const beside = settings.overlaps && !settings.fullDisks && pick(true, true, false) ? 'all' : ownRound;
+  const devices: DeviceSettings = {
+    storageClass,
+    count,
+    slot: random.below(count),
+    fault,
+    beside,
+    isQuiet: beside === 'otherRestart' && pick(true, false),
+    remedy: pick('return', 'newDisk', storageClass === 'kdev' ? 'smallDiskFirst' : 'newDisk'),
+    isRepairedEarly: beside !== 'oldImage' && pick(true, false, false),
+    isRepairInterrupted: pick(true, false, false),
   };
+  return { ...settings, targets, devices };
 }
 
 function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuilds' | 'workloads'> & { readonly timestamps: number } {

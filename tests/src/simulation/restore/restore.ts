@@ -2,6 +2,7 @@ import type { dsPoolAcceptRollback } from '@daos/pool/internal';
 
 import { Administrator } from '../administrator.js';
 import type { Cluster, Host } from '../cluster.js';
+import { imageOf } from '../devices/data_disks.js';
 import { POOL_UUID } from '../control_plane.js';
 import { pick } from '../workloads/workload.js';
 import { Application } from './application.js';
@@ -15,7 +16,7 @@ const CALL_MS_MAX = 60_000;
 const RUN_MS_MAX = 1_500_000;
 
 interface Image {
-  readonly directory: Host['disk']['directory'];
+  readonly restore: () => void;
   readonly moment: number;
   readonly progress: ReturnType<Application['progress']>;
 }
@@ -66,7 +67,7 @@ class Restore {
       if (hosts.length === 0) continue;
       const copy = (host: Host): void => {
         this.cluster.log(`IMAGE of ${host.name}`);
-        this.images.set(host, { directory: host.disk.directory.copy(), moment, progress: application.progress() });
+        this.images.set(host, { restore: imageOf(host), moment, progress: application.progress() });
       };
       await this.pause();
       const working = application.work();
@@ -99,7 +100,7 @@ class Restore {
     this.cluster.log('RESTORE');
     for (const host of simulation.random.below(2) === 0 ? servers : this.images.keys()) {
       host.hold();
-      host.disk.directory = this.images.get(host)?.directory ?? host.disk.directory;
+      this.images.get(host)?.restore();
       host.release();
     }
     if (this.images.size === servers.length) control.poolService = { ranks: [...servers.keys()], term: 0n };

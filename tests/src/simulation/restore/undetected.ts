@@ -4,6 +4,7 @@ import { InvariantError } from '@daos/simulation';
 
 import { Administrator } from '../administrator.js';
 import type { Cluster, Host } from '../cluster.js';
+import { imageOf } from '../devices/data_disks.js';
 import { POOL_UUID } from '../control_plane.js';
 import { Application } from './application.js';
 
@@ -81,14 +82,14 @@ class UndetectedRestore {
   /** Leaves the newest server stopped. */
   private async restoreOthers(afterMs: number): Promise<void> {
     const { cluster, application, newest } = this;
-    const images = new Map(cluster.servers.filter((host) => host !== newest).map((host) => [host, host.disk.directory.copy()]));
+    const images = new Map(cluster.servers.filter((host) => host !== newest).map((host) => [host, imageOf(host)]));
     const imaged = application.progress();
     await application.work();
     await this.admin.sleep(afterMs);
     this.progress = cluster.servers.slice(0, cluster.settings.ranks).map((host) => (host === newest ? application.progress() : imaged));
     for (const host of cluster.servers) host.hold();
-    for (const [host, image] of images) {
-      host.disk.directory = image;
+    for (const [host, restore] of images) {
+      restore();
       host.release();
     }
   }
