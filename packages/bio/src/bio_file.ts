@@ -11,7 +11,8 @@ import { ioError } from './io_error.js';
 import { BlobIo } from './kdev/blob_io.js';
 import { BlobStore } from './kdev/blob_store.js';
 import { isBlockDevice, openIo, type Access, type OpenIoOptions } from './open_io.js';
-import { BLOCK_BYTES, SUPERBLOCK_BYTES, superblockDecode, superblockEncode } from './superblock.js';
+import { StaleDataError } from './stale_data.js';
+import { BLOCK_BYTES, SUPERBLOCK_BYTES, superblockDecode, superblockEncode, type Superblock } from './superblock.js';
 import { WriteQueue } from './write_queue.js';
 
 /** Copying more than this out of the page cache would hold up the thread longer than a hop to another costs. */
@@ -52,6 +53,7 @@ export class BioFile {
   /** For errors. */
   private readonly writing: string;
   private readonly reading: string;
+  private capacity: number;
   private closed = false;
   /** Reads and allocations that may be at the device. */
   private callsUnderWay = 0;
@@ -59,9 +61,11 @@ export class BioFile {
 
   private constructor(
     private readonly io: BlockIo,
-    private capacity: number,
+    /** As it was last queued: it may not be durable yet. */
+    private superblock: Superblock,
     options: BioFileOptions,
   ) {
+    this.capacity = superblock.capacityBytes;
     this.device = options.device;
     this.writing = `write to ${io.path}`;
     this.reading = `read of ${io.path}`;
@@ -110,12 +114,12 @@ export class BioFile {
     refuseFor(options.device, `create ${io.path}`);
     try {
       await resizeFor(io, capacityBytes);
-      const superblock = superblockEncode({ capacityBytes });
+      const superblock = superblockEncode({ capacityBytes, generation: 0 });
       await io.write([{ offset: 0, buffers: [superblock], length: superblock.length }], true);
     } catch (error) {
       throw counted(options.device, 'write', ioError(error, `create ${io.path}`));
     }
-    return new BioFile(io, capacityBytes, options);
+    return new BioFile(io, { capacityBytes, generation: 0 }, options);
   }
 
   /** `open` on a device that is already open. */
@@ -124,12 +128,14 @@ export class BioFile {
     refuseFor(options.device, `open ${io.path}`);
     try {
       const length = await io.read(0, block);
-      const { capacityBytes } = superblockDecode(block.subarray(0, length), io.path);
+      const { capacityBytes, generation } = superblockDecode(block.subarray(0, length), io.path);
       const size = await io.size();
       if (size < SUPERBLOCK_BYTES + capacityBytes) {
-        throw new DaosError('DF_INVAL', `${io.path} has ${size} bytes, its superblock says ${SUPERBLOCK_BYTES + capacityBytes}`);
+        throw new StaleDataError(
+          `${io.path} has ${size} bytes, its superblock says ${SUPERBLOCK_BYTES + capacityBytes}: put back the whole file`,
+        );
       }
-      return new BioFile(io, capacityBytes, options);
+      return new BioFile(io, { capacityBytes, generation }, options);
     } catch (error) {
       throw counted(options.device, 'read', ioError(error, `open ${io.path}`));
     }
@@ -140,12 +146,17 @@ export class BioFile {
     return this.capacity;
   }
 
+  /** The last one that was passed to `flushWithGeneration`: 0 before the first, undefined when it is damaged. */
+  get generation(): number | undefined {
+    return this.superblock.generation;
+  }
+
   /**
    * Durably extends the space for data to `bytes` (rounded down to blocks), beside other I/O; does nothing if it is that large already. One
    * call at a time. After a crash the file opens with the old or the new capacity. DER_NOSPACE for more than a device has, DER_NVME_IO.
    */
   async grow(bytes: number): Promise<void> {
-    const { io, queue } = this;
+    const { io } = this;
     const capacityBytes = Math.floor(bytes / BLOCK_BYTES) * BLOCK_BYTES;
     if (capacityBytes <= this.capacity) return;
     if (this.closed) throw this.invalid('grow', 0, capacityBytes, CLOSED);
@@ -156,7 +167,7 @@ export class BioFile {
     // the new length has to be durable before the superblock relies on it; the superblock's fields lie in one sector
     for (const recorded of [this.capacity, capacityBytes]) {
       if (this.closed) throw this.invalid('grow', 0, capacityBytes, CLOSED);
-      await Promise.all([queue.write(0, [superblockEncode({ capacityBytes: recorded })]), queue.flush()]);
+      await this.flushWith({ capacityBytes: recorded });
     }
     this.capacity = capacityBytes;
   }
@@ -231,6 +242,11 @@ export class BioFile {
     const broken = this.device?.refusal(`flush of ${this.io.path}`);
     if (broken) return Promise.reject(broken);
     return this.queue.flush();
+  }
+
+  /** As `flush`, which also stores a positive integer below 2^48 in the superblock. It tells the file from its older copies. */
+  flushWithGeneration(generation: number): Promise<void> {
+    return this.flushWith({ generation });
   }
 
   /**
@@ -331,6 +347,15 @@ export class BioFile {
     const isQuiet = this.queue.isIdle && this.callsUnderWay === 0;
     const released = this.release();
     await (isQuiet || !this.device ? released : orStopped(this.device, released));
+  }
+
+  private async flushWith(change: Partial<Superblock>): Promise<void> {
+    const refusal = this.canQueue(SUPERBLOCK_BYTES);
+    if (refusal) throw refusal;
+    const superblock = { ...this.superblock, ...change };
+    const block = superblockEncode(superblock);
+    this.superblock = superblock;
+    await Promise.all([this.queue.write(0, [block]), this.queue.flush()]);
   }
 
   private async release(): Promise<void> {

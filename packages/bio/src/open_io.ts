@@ -43,7 +43,8 @@ export async function openIo(path: string, options: OpenIoOptions): Promise<Bloc
   const access = options.access ?? accessFromEnv() ?? (UringIo.available() ? 'uring' : 'native');
   const isDevice = isBlockDevice(path);
   const create = options.create && !isDevice;
-  if (access === 'node') return NodeIo.open(path, { create });
+  // plain Node.js would write through the page cache, beside the direct writes of a device's other users
+  if (access === 'node' && !options.direct) return NodeIo.open(path, { create });
   const open = (opened: OpenOptions): Promise<BlockIo> => (access === 'uring' ? UringIo.open(path, opened) : NativeIo.open(path, opened));
   if (options.direct ?? isDevice) {
     try {

@@ -4,3 +4,4 @@ export { replaceReserved, reserveBlocks, reserveReplacement } from './files/rese
 export { cannotAllocate } from './files/room.js';
 export { REMOTE_KEY_BYTES, libfabric, watchReadable, type FabricEndpoint, type FabricListener, type Libfabric } from './fabric.js';
 export { fileTryLock, fileZeroRange } from './files/file_io.js';
+export { awaitDirectWrites } from './files/durable_file.js';

@@ -19,6 +19,18 @@ afterEach(() => {
 });
 afterAll(() => rmSync(dir, { recursive: true }));
 
+it('a durable file reads any range of what was written before it was opened', async () => {
+  const content = Buffer.alloc(5001, 'not a whole sector');
+  writeFileSync(join(dir, 'restored'), content);
+  const file = await DurableFile.open(join(dir, 'restored'));
+  for (const at of [0, 1, 512, 4999, 5001, 6000]) {
+    for (const into of [0, 1, 512, 8192].map((bytes) => Buffer.alloc(bytes))) {
+      expect(into.toString('latin1', 0, await file.read(into, at))).toBe(content.toString('latin1', at, at + into.length));
+    }
+  }
+  await file.close();
+});
+
 describe.each([
   ['through io_uring', 'uring', tmpdir()],
   ['through threads', 'native', tmpdir()],

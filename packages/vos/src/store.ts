@@ -35,5 +35,6 @@ export interface Store {
 
 /** Closes the files below, all of them, whatever fails. */
 export async function storeClose({ umem, data }: Store): Promise<void> {
+  await data.generation?.catchUp();
   await umem.close().finally(() => data.close());
 }

@@ -1,4 +1,4 @@
-import { close, constants, open, statfsSync, write, writeSync } from 'node:fs';
+import { close, constants, fdatasync, fstat, ftruncate, open, read, statfsSync, write, writeSync } from 'node:fs';
 import { setTimeout as sleep } from 'node:timers/promises';
 import { promisify } from 'node:util';
 
@@ -9,6 +9,9 @@ import { Uring } from './uring.js';
 
 const openFd = promisify(open);
 const closeFd = promisify(close);
+const statFd = promisify(fstat);
+const syncFd = promisify(fdatasync);
+const truncateFd = promisify(ftruncate);
 
 /** Names another way to devices than io_uring, for a whole process. */
 const ACCESS_VARIABLE = 'DAOS_BIO_ACCESS';
@@ -30,7 +33,7 @@ const TMPFS = 0x01021994;
  * Such a write may reach the disk after its process was killed. So `open` waits until none is under way: read the file only then.
  * One process has it open at a time, once.
  *
- * What is written beside it through another descriptor must not share a page with a write under way.
+ * Use no other descriptor to read or write it meanwhile: the kernel fails a direct write whose folio it cannot evict from the page cache.
  */
 export class DurableFile {
   private readonly spaces: Uint8Array[] = [];
@@ -51,7 +54,9 @@ export class DurableFile {
     const fd = await openFd(path, constants.O_RDWR | constants.O_DSYNC | flags, 0o600);
     try {
       writeInPlace(fd);
-      return new DurableFile(fd, await makeDirect(fd, path), access() === '' && statfsSync(path).type === TMPFS);
+      const isDirect = await makeDirect(fd, path);
+      if (isDirect && (flags & constants.O_TRUNC) === 0) await evict(fd);
+      return new DurableFile(fd, isDirect, access() === '' && statfsSync(path).type === TMPFS);
     } catch (error) {
       await closeFd(fd);
       throw error;
@@ -73,9 +78,47 @@ export class DurableFile {
     }
   }
 
+  /** Fills `into` from any byte `at` on, and returns how many bytes there were before the end of the file. */
+  async read(into: Uint8Array, at: number): Promise<number> {
+    const skipped = at % SECTOR_BYTES;
+    const wanted = Math.min(into.length, (await this.size()) - at);
+    if (wanted <= 0) return 0;
+    if (!this.isDirect) return this.readAtLeast(wanted, into, at);
+    const sectors = alignedBuffer(Math.ceil((skipped + wanted) / SECTOR_BYTES) * SECTOR_BYTES, SECTOR_BYTES);
+    const end = await this.readAtLeast(skipped + wanted, sectors, at - skipped);
+    const found = sectors.subarray(skipped, Math.min(end, skipped + wanted));
+    into.set(found);
+    return found.length;
+  }
+
+  async size(): Promise<number> {
+    return (await statFd(this.fd)).size;
+  }
+
+  truncate(bytes: number): Promise<void> {
+    return truncateFd(this.fd, bytes);
+  }
+
+  /** Makes durable what an earlier process has written. */
+  sync(): Promise<void> {
+    return syncFd(this.fd);
+  }
+
   /** No write may be under way: its descriptor may soon be another file's. */
   close(): Promise<void> {
     return closeFd(this.fd);
+  }
+
+  private async readAtLeast(bytes: number, into: Uint8Array, at: number): Promise<number> {
+    let done = 0;
+    while (done < bytes) {
+      const count = await new Promise<number>((resolve, reject) => {
+        read(this.fd, into, done, into.length - done, at + done, (error, got) => (error ? reject(error) : resolve(got)));
+      });
+      if (count === 0) break;
+      done += count;
+    }
+    return done;
   }
 
   private async writeAll(from: Uint8Array, at: number): Promise<void> {
@@ -97,6 +140,18 @@ export class DurableFile {
       });
     });
   }
+}
+
+/** Waits as `DurableFile.open` does, before a file is used through the page cache instead. */
+export async function awaitDirectWrites(path: string): Promise<void> {
+  const fd = await openFd(path, constants.O_RDONLY);
+  await makeDirect(fd, path).finally(() => closeFd(fd));
+}
+
+/** Of what buffered I/O has left in the page cache, such as that of a restore. */
+async function evict(fd: number): Promise<void> {
+  await syncFd(fd);
+  addon().dropCache(fd);
 }
 
 /** How devices are accessed; empty: the best way that there is. */

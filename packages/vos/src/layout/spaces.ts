@@ -2,7 +2,7 @@
  * Key spaces of the index (the first byte of every key) and what follows it. `no` are numbers given to containers,
  * objects, dkeys and akeys when they are first written; they are never reused, so lower levels need no long prefix.
  *
- *   META        · which                                   → counters, log position, last scrub, sizes of the levels
+ *   META        · which                                   → counters, log position, data generation, last scrub, sizes of the levels
  *   CONTAINER   · uuid                                    → container no
  *   DYING       · container no                            → (empty) being removed in the background
  *   DEAD        · type, no                                → (empty) object, dkey or akey removed in the background
@@ -54,8 +54,11 @@ export const Space = {
   LOGGED_DATA: 0xe0,
 } as const;
 
-/** Second byte of META keys. */
-export const Meta = { LOG: 0, COUNTERS: 1, SCRUBBED: 2, LEVELS: 3 } as const;
+/**
+ * Second byte of META keys. `DATA_GENERATION` reuses the key of the first format of the log position, with another length: releases that
+ * do not maintain the generation delete that key when they open the index.
+ */
+export const Meta = { LOG: 0, DATA_GENERATION: 0, COUNTERS: 1, SCRUBBED: 2, LEVELS: 3 } as const;
 
 /** Second byte of VEA keys. */
 export const VeaRow = { DESCRIPTOR: 0, CHUNK: 1, WORDS: 2, HINT: 3 } as const;

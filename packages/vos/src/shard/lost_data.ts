@@ -3,13 +3,18 @@ import { rename, rm, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { BioFile } from '@daos/bio';
+import { StaleDataError } from '@daos/bio/internal';
 import { diskError, isDaosError, type DaosError } from '@daos/common';
 import { syncFolder } from '@daos/gurt';
 
-import { pathsOf, vosPoolCreate } from './pool_files.js';
+import { umemFilesCheckData } from '../umem/umem_files.js';
+import { DataGeneration } from '../value/data_generation.js';
+import { checkClosed } from './open_shards.js';
+import { checkDataCapacity, pathsOf, vosPoolCreate } from './pool_files.js';
 import type { ShardFilesPlace } from './replace.js';
+import { folderOnDisk } from './shard_folder.js';
 import { shardSize } from './sizes.js';
-import { superblockRead } from './superblock.js';
+import { LayoutVersion, superblockRead, type Superblock } from './superblock.js';
 
 /** The superblock of a shard while it is reset: an interrupted reset can be repeated, with the same sizes. */
 const FORMER_SUPERBLOCK = 'superblock.lost';
@@ -45,10 +50,26 @@ export async function vosPoolDataFault({ dir, dataPath }: ShardFilesPlace): Prom
   const superblock = await superblockRead(paths.superblock).catch(() => undefined);
   if (!superblock || superblock.nvmeBytes === 0) return undefined;
   try {
-    await (await BioFile.open(paths.data)).close();
-    return undefined;
+    const file = await BioFile.open(paths.data);
+    return await stalenessOf(file, { dir, dataPath }, superblock).finally(() => file.close());
   } catch (error) {
     return diskError(error, `open ${paths.data}`);
+  }
+}
+
+async function stalenessOf(file: BioFile, { dir, dataPath }: ShardFilesPlace, superblock: Superblock): Promise<DaosError | undefined> {
+  const paths = pathsOf(dir, dataPath);
+  const hasChecksums = superblock.layoutVersion >= LayoutVersion.CHECKSUMS;
+  try {
+    checkDataCapacity(file, paths.data, superblock.nvmeBytes);
+    checkClosed(dir);
+    const unlock = await folderOnDisk(dir, paths).lock();
+    await umemFilesCheckData(paths, superblock.scmBytes, { hasChecksums, dataFile: new DataGeneration(file, paths.data, false) }).finally(
+      unlock,
+    );
+    return undefined;
+  } catch (error) {
+    return error instanceof StaleDataError ? error : undefined;
   }
 }
 

@@ -3,6 +3,7 @@ import { mkdir, rm, stat, unlink } from 'node:fs/promises';
 import { dirname, join, resolve } from 'node:path';
 
 import { BioFile, type BioDevice } from '@daos/bio';
+import { StaleDataError } from '@daos/bio/internal';
 import { DaosError, isUuid, type Epoch, type Uuid } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import { VEA_BLOCKS_MIN, VEA_BLOCK_BYTES, Vea } from '@daos/vea';
@@ -39,6 +40,7 @@ import type { LogWriteListener, UmemListener } from '../umem/umem_event.js';
 import type { CheckpointPolicy } from '../umem/checkpoint/checkpoint_policy.js';
 import type { UmemOptions } from '../umem/umem_options.js';
 import { upgradeToLayout2, type UpgradeListener } from './upgrade.js';
+import { DataGeneration } from '../value/data_generation.js';
 import { DataStore } from '../value/data_store.js';
 import { Extents } from '../value/extents.js';
 import { SingleValues } from '../value/single_values.js';
@@ -80,6 +82,8 @@ export interface VosPoolOpenParams {
   readonly flags?: number;
   /** Nothing is changed: no upgrade of the layout, no removal of what was destroyed. */
   readonly readOnly?: boolean;
+  /** Opens a data file that is older than the index, and unless `readOnly` declares it current. Newer values then have wrong content. */
+  readonly acceptsStaleData?: boolean;
   /** Where the data file lies: counts its errors. While it does not serve, what needs the file is DER_NVME_IO. */
   readonly device?: BioDevice;
   /** Opens the data file. Tests put in one that fails. Default: `BioFile.open`. */
@@ -247,6 +251,9 @@ async function openStore(
   const file = nvmeBytes >= VEA_BLOCK_BYTES ? await openData(paths.data, device) : undefined;
   let umem: LmdbUmem | undefined;
   try {
+    if (params.acceptsStaleData && !params.readOnly) await file?.grow(nvmeBytes);
+    if (file) checkDataCapacity(file, paths.data, nvmeBytes);
+    const generation = file && new DataGeneration(file, paths.data, params.acceptsStaleData ?? false);
     const hasChecksums = superblock.layoutVersion >= LayoutVersion.CHECKSUMS;
     const hasLevels = superblock.layoutVersion >= LayoutVersion.DKEY_LEVELS;
     // the oldest layouts are upgraded when they are opened, which needs space anyway
@@ -256,17 +263,25 @@ async function openStore(
       hasChecksums,
       hasLevels,
       defersReplay,
-      dataFile: file,
+      dataFile: generation,
       ...umemTuning,
     });
     const vea = file && loadAllocator(umem, file, nvmeBytes);
     const heads = new Heads(umem, superblock.layoutVersion >= LayoutVersion.LOG_SEGMENTS ? segmentEntries : Infinity, headSlots);
-    return { store: storeOf(umem, heads, new DataStore(umem, file, vea, device), superblock, params), vea };
+    const store = storeOf(umem, heads, new DataStore(umem, file, vea, device, generation), superblock, params);
+    if (!params.readOnly) generation?.start(umem, store.data.usedBytes > 0);
+    return { store, vea };
   } catch (error) {
     await umem?.close();
     await file?.close();
     throw error;
   }
+}
+
+/** A data file grows before its shard does, so a smaller one is from before a resize. */
+export function checkDataCapacity({ capacityBytes }: BioFile, path: string, nvmeBytes: number): void {
+  if (capacityBytes + VEA_BLOCK_BYTES > nvmeBytes) return;
+  throw new StaleDataError(`${path} has ${capacityBytes} of its shard's ${nvmeBytes} bytes: put back the current disk`);
 }
 
 /** After a crash during growth, the allocator has fewer blocks than the superblock and the data file. */

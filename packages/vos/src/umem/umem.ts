@@ -45,6 +45,10 @@ export interface UmemDataFile {
   write(offset: number, buffers: readonly Uint8Array[]): Promise<void>;
   /** Resolves when what was written before is durable. */
   flush(): Promise<void>;
+  /** Of the row that says how recent the file must be. */
+  readonly generationKey?: IndexKey;
+  /** Recovery passes the newest value of that row before it changes anything, and fails with what this throws. */
+  checkGeneration?(row: Uint8Array | undefined, hasCrashed: boolean): void;
 }
 
 /**

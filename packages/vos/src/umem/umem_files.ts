@@ -5,9 +5,9 @@ import { CheckedStore } from './integrity/checked_store.js';
 import { LastingStore } from './lasting_store.js';
 import { LeveledStore } from './levels/leveled_store.js';
 import { openLmdb, type LmdbStore } from './lmdb_store.js';
-import { NODE_LOG_FILES, type LogFile } from './log/log_files.js';
+import { BUFFERED_LOG_FILES, NODE_LOG_FILES, type LogFile, type LogFiles } from './log/log_files.js';
 import { positionReplace } from './log/log_position.js';
-import { recover, type Recovered } from './log/recovery.js';
+import { checkRecovery, recover, type Recovered } from './log/recovery.js';
 import { Wal } from './log/wal.js';
 import { Compactor } from './space/compactor.js';
 import { Room, type RoomReserve } from './space/room.js';
@@ -37,7 +37,7 @@ export interface UmemFiles extends Recovered {
 export async function umemFilesCreate(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions): Promise<void> {
   const { store } = storeOf(paths.index, usableBytes, options);
   try {
-    for (const path of paths.logs) await Wal.create(options.logFiles ?? NODE_LOG_FILES, path);
+    for (const path of paths.logs) await Wal.create(logFilesOf(options), path);
     store.transactionSync(() => positionReplace(store, { generation: 1, sequence: 1 }));
   } catch (error) {
     throw umemError(error, paths.index);
@@ -53,11 +53,11 @@ export async function umemFilesOpen<T>(
   options: UmemOptions,
   adopt: (files: UmemFiles) => T,
 ): Promise<T> {
-  const { logFiles = NODE_LOG_FILES, logBytesMax = UMEM_TUNING.logBytesMax, levelRowsMin = UMEM_TUNING.levelRowsMin } = options;
+  const { logBytesMax = UMEM_TUNING.logBytesMax, levelRowsMin = UMEM_TUNING.levelRowsMin } = options;
   const { store: flat, unchecked } = storeOf(paths.index, usableBytes, options);
   const opened: LogFile[] = [];
   const openLog = async (path: string): Promise<LogFile> => {
-    const file = await logFiles.open(path);
+    const file = await logFilesOf(options).open(path);
     opened.push(file);
     return file;
   };
@@ -82,6 +82,25 @@ export async function umemFilesOpen<T>(
     await flat.close();
     throw failure;
   }
+}
+
+/** Throws what recovery would throw about `options.dataFile`. */
+export async function umemFilesCheckData(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions): Promise<void> {
+  const { store } = storeOf(paths.index, usableBytes, options);
+  const logs: LogFile[] = [];
+  try {
+    for (const path of paths.logs) logs.push(await logFilesOf(options).open(path));
+    await checkRecovery(store, logs as [LogFile, LogFile], options.dataFile);
+  } catch (error) {
+    throw umemError(error, paths.index);
+  } finally {
+    for (const log of logs) await log.close();
+    await store.close();
+  }
+}
+
+function logFilesOf({ logFiles, durability }: UmemOptions): LogFiles {
+  return logFiles ?? (durability === 'none' ? BUFFERED_LOG_FILES : NODE_LOG_FILES);
 }
 
 function storeOf(

@@ -8,6 +8,7 @@ import { FULL_REMEDY, TierFullError } from '../tier.js';
 import type { VosLoan } from '../types.js';
 import { withDataRetries } from '../umem/space/room.js';
 import type { Umem } from '../umem/umem.js';
+import type { DataGeneration } from './data_generation.js';
 import { LoggedWrites, type DataRun } from './logged_writes.js';
 import { Trimmer } from './trimmer.js';
 import type { DataPiece, ValueRecord } from './value_record.js';
@@ -61,6 +62,7 @@ export class DataStore {
     private readonly file: BioFile | undefined,
     private readonly vea: Vea | undefined,
     private readonly device?: BioDevice,
+    readonly generation?: DataGeneration,
   ) {
     this.hint = vea?.hint(VeaIoStream.GENERIC);
     this.trimmer = file && vea && new Trimmer(umem, file, vea);
@@ -271,7 +273,7 @@ export class DataStore {
 
   /** Resolves when what was written before is durable. */
   flush(): Promise<void> {
-    return this.open().file.flush();
+    return this.generation?.flushUpdates() ?? this.open().file.flush();
   }
 
   /** What was reserved belongs to the index from this batch on. */
@@ -351,7 +353,7 @@ export class DataStore {
   private writeOnce(runs: readonly DataRun[], flush: boolean): Promise<void> {
     const { file } = this.open();
     const writes = runs.map(({ offset, buffers }) => file.write(offset, buffers));
-    if (flush) writes.push(file.flush());
+    if (flush) writes.push(this.flush());
     return writes.length === 1 ? (writes[0] as Promise<void>) : allEnded(writes);
   }
 
@@ -389,6 +391,7 @@ export class DataStore {
 
   async close(): Promise<void> {
     this.trimmer?.stop();
+    this.generation?.stop();
     await this.file?.close();
   }
 

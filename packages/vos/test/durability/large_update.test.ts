@@ -151,7 +151,8 @@ describe('an update that is still being received', () => {
     receive(3 * MIB);
     await container().update(update);
     intake.release();
-    expect([io.writtenBytes, io.flushes, logWrites]).toEqual([3 * MIB, 1, 1]);
+    // with the superblock, for its generation
+    expect([io.writtenBytes, io.flushes, logWrites]).toEqual([3 * MIB + 4096, 1, 1]);
     // recovery verifies the checksum that was computed in pieces
     await powerLoss();
     expect(await stored(update)).toBe('the value');

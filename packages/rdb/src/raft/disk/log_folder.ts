@@ -1,5 +1,5 @@
 import { closeSync, constants } from 'node:fs';
-import { open, readdir, rename, rm, type FileHandle } from 'node:fs/promises';
+import { readdir, rename, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { diskError } from '@daos/common';
@@ -44,13 +44,7 @@ export function nodeLogFolder(dir: string): LogFolder {
     list: () => asked(dir, readdir(dir)),
     open: async (name, { isNew }) => {
       const path = join(dir, name);
-      const writes = await asked(path, DurableFile.open(path, isNew ? constants.O_CREAT | constants.O_TRUNC : 0));
-      try {
-        return new NodeLogFile(path, await asked(path, open(path, constants.O_RDONLY)), writes);
-      } catch (error) {
-        await writes.close();
-        throw error;
-      }
+      return new NodeLogFile(path, await asked(path, DurableFile.open(path, isNew ? constants.O_CREAT | constants.O_TRUNC : 0)));
     },
     rename: (from, to) => asked(from, rename(join(dir, from), join(dir, to))),
     makeSpare: (name, bytes) => asked(name, allocate(join(dir, name), constants.O_CREAT | constants.O_TRUNC, bytes)),
@@ -74,32 +68,24 @@ async function allocate(path: string, flags: number, bytes: number): Promise<voi
 class NodeLogFile implements LogFile {
   constructor(
     private readonly path: string,
-    private readonly reads: FileHandle,
-    private readonly writes: DurableFile,
+    private readonly file: DurableFile,
   ) {}
 
-  async size(): Promise<number> {
-    return (await asked(this.path, this.reads.stat())).size;
+  size(): Promise<number> {
+    return asked(this.path, this.file.size());
   }
 
   async read(at: number, bytes: number): Promise<Buffer> {
     const into = Buffer.allocUnsafeSlow(bytes);
-    let done = 0;
-    while (done < bytes) {
-      const { bytesRead } = await asked(this.path, this.reads.read(into, done, bytes - done, at + done));
-      if (bytesRead === 0) break;
-      done += bytesRead;
-    }
-    return into.subarray(0, done);
+    return into.subarray(0, await asked(this.path, this.file.read(into, at)));
   }
 
   write(bytes: Uint8Array, at: number): Promise<void> {
-    return asked(this.path, this.writes.write(bytes, at));
+    return asked(this.path, this.file.write(bytes, at));
   }
 
-  async close(): Promise<void> {
-    await this.reads.close();
-    await this.writes.close();
+  close(): Promise<void> {
+    return this.file.close();
   }
 }
 

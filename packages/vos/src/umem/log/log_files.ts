@@ -1,10 +1,11 @@
-import { close, constants, fdatasync, fstat, ftruncate, open, read, write, writeSync } from 'node:fs';
+import { close, constants, fdatasync, fstat, ftruncate, read, write, writeSync } from 'node:fs';
 import { promisify } from 'node:util';
 
 import { DaosError, diskError } from '@daos/common';
-import { DurableFile } from '@daos/native';
+import { assert } from '@daos/gurt';
+import { DurableFile, openInPlace } from '@daos/native';
+import { awaitDirectWrites } from '@daos/native/internal';
 
-const openFd = promisify(open);
 const closeFd = promisify(close);
 const statFd = promisify(fstat);
 const syncFd = promisify(fdatasync);
@@ -16,14 +17,11 @@ export interface LogFile {
   size(): Promise<number>;
   /** Fills `into` from byte `at` on; resolves with the bytes that there were before the end of the file. */
   read(into: Uint8Array, at: number): Promise<number>;
-  /** Writes the first `bytes` bytes of `from`; they are durable after a `sync` that begins afterwards. */
+  /** Writes the first `bytes` bytes of `from`, whole sectors; they are durable after a `sync` that begins afterwards. */
   write(from: Uint8Array, bytes: number, at: number): Promise<void>;
-  /**
-   * As `write`, for whole sectors, and durable when it resolves. Several may be under way; they become durable in any order. Nothing
-   * else may be written to their pages meanwhile.
-   */
+  /** As `write`, and durable when it resolves. Several may be under way; they become durable in any order. */
   writeDurably(from: Uint8Array, bytes: number, at: number): Promise<void>;
-  /** As `write`, in this turn. */
+  /** As `write`, in this turn. Only for a file that is buffered. */
   writeNow(from: Uint8Array, bytes: number, at: number): void;
   /** Resolves when what was written before is durable. */
   sync(): Promise<void>;
@@ -40,18 +38,24 @@ export interface LogFiles {
   open(path: string): Promise<LogFile>;
 }
 
-/** Files of this machine. */
-export const NODE_LOG_FILES: LogFiles = nodeLogFiles(false);
+/**
+ * Files of this machine, past the page cache where that is possible. An open file has one descriptor, so it never gets both direct and
+ * buffered writes: the kernel fails them when they meet in a folio, which can have any size.
+ */
+export const NODE_LOG_FILES: LogFiles = logFiles(async (path, flags) => new DurableLogFile(await DurableFile.open(path, flags)));
 
-/** The same, whose `sync` does nothing: for a log that counts for nothing until its maker has flushed the files. */
-export const UNSYNCED_LOG_FILES: LogFiles = nodeLogFiles(true);
+/** The same through the page cache, for a log whose records are acknowledged before they are durable. */
+export const BUFFERED_LOG_FILES: LogFiles = logFiles((path, flags) => BufferedLogFile.open(path, flags, false));
 
-function nodeLogFiles(isUnsynced: boolean): LogFiles {
+/** Buffered files whose `sync` does nothing: for a log that counts for nothing until its maker has flushed the files. */
+export const UNSYNCED_LOG_FILES: LogFiles = logFiles((path, flags) => BufferedLogFile.open(path, flags, true));
+
+function logFiles(open: (path: string, flags: number) => Promise<LogFile>): LogFiles {
   return {
-    create: (path) => NodeLogFile.open(path, constants.O_CREAT | constants.O_TRUNC, isUnsynced),
+    create: (path) => open(path, constants.O_CREAT | constants.O_TRUNC),
     open: async (path) => {
       try {
-        return await NodeLogFile.open(path, 0, isUnsynced);
+        return await open(path, 0);
       } catch (error) {
         throw new DaosError('DF_INVAL', `the log cannot be opened: ${(error as Error).message}`, { cause: error });
       }
@@ -59,18 +63,53 @@ function nodeLogFiles(isUnsynced: boolean): LogFiles {
   };
 }
 
-/** What goes through `durable` is durable when the call is done, what goes through the `plain` descriptor of the same file is not. */
-class NodeLogFile implements LogFile {
+class DurableLogFile implements LogFile {
+  constructor(private readonly file: DurableFile) {}
+
+  size(): Promise<number> {
+    return asked(this.file.size());
+  }
+
+  read(into: Uint8Array, at: number): Promise<number> {
+    return asked(this.file.read(into, at));
+  }
+
+  write(from: Uint8Array, bytes: number, at: number): Promise<void> {
+    return this.writeDurably(from, bytes, at);
+  }
+
+  writeDurably(from: Uint8Array, bytes: number, at: number): Promise<void> {
+    return asked(this.file.write(from.subarray(0, bytes), at));
+  }
+
+  writeNow(): void {
+    assert(false, 'a durable log gets no buffered write');
+  }
+
+  sync(): Promise<void> {
+    return asked(this.file.sync());
+  }
+
+  truncate(bytes: number): Promise<void> {
+    return asked(this.file.truncate(bytes));
+  }
+
+  close(): Promise<void> {
+    return this.file.close();
+  }
+}
+
+class BufferedLogFile implements LogFile {
   private constructor(
     private readonly plain: number,
-    private readonly durable: DurableFile,
     private readonly isUnsynced: boolean,
   ) {}
 
-  static async open(path: string, flags: number, isUnsynced: boolean): Promise<NodeLogFile> {
-    const plain = await openFd(path, constants.O_RDWR | flags, 0o600);
+  static async open(path: string, flags: number, isUnsynced: boolean): Promise<BufferedLogFile> {
+    const plain = openInPlace(path, constants.O_RDWR | flags);
     try {
-      return new NodeLogFile(plain, await DurableFile.open(path), isUnsynced);
+      await awaitDirectWrites(path);
+      return new BufferedLogFile(plain, isUnsynced);
     } catch (error) {
       await closeFd(plain);
       throw error;
@@ -99,8 +138,9 @@ class NodeLogFile implements LogFile {
     return writeAll(this.plain, from, bytes, at);
   }
 
-  writeDurably(from: Uint8Array, bytes: number, at: number): Promise<void> {
-    return asked(this.durable.write(from.subarray(0, bytes), at));
+  async writeDurably(from: Uint8Array, bytes: number, at: number): Promise<void> {
+    await this.write(from, bytes, at);
+    await this.sync();
   }
 
   writeNow(from: Uint8Array, bytes: number, at: number): void {
@@ -121,7 +161,6 @@ class NodeLogFile implements LogFile {
 
   async close(): Promise<void> {
     await closeFd(this.plain);
-    await this.durable.close();
   }
 }
 

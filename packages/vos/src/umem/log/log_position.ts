@@ -43,8 +43,9 @@ export function positionRead(store: LmdbStore): LogPosition {
 
 /** Puts the row, within a synchronous transaction; one of version 1 goes. */
 export function positionReplace(store: LmdbStore, position: LogPosition): void {
+  const hasV1 = store.getBinaryFast(positionKeyV1())?.length === ROW_BYTES_V1;
   store.putSync(positionKey(), positionEncode(position));
-  store.removeSync(positionKeyV1());
+  if (hasV1) store.removeSync(positionKeyV1());
 }
 
 export function positionKey(): IndexKey {

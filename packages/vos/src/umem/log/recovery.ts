@@ -2,7 +2,7 @@ import { DaosError, isDaosError } from '@daos/common';
 import { assert } from '@daos/gurt';
 import { crc32c } from '@node-rs/crc32';
 
-import { viewOf } from '../../layout/bytes.js';
+import { ownCopy, viewOf } from '../../layout/bytes.js';
 import { IndexKey } from '../../layout/index_key.js';
 import { Space } from '../../layout/spaces.js';
 import { writeReplayed } from '../checkpoint/checkpoint.js';
@@ -62,7 +62,7 @@ export async function recover(
 ): Promise<Recovered> {
   const started = performance.now();
   const begin = positionRead(store);
-  const { records, logBytes, isCut, verified } = await scanLog(files, begin, dataFile);
+  const { records, logBytes, isCut, verified } = await scanLog(store, files, begin, dataFile);
   if (records > 0) await makeDurable(files, verified, dataFile);
   const { newest, entries } = await collect(files, begin, records, dataFile);
   assert(records > 0 || (verified.length === 0 && entries === 0), 'a recovery applies only what it has made durable');
@@ -76,13 +76,32 @@ export async function recover(
   return { position, event, ...rest };
 }
 
-async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, dataFile: UmemDataFile | undefined): Promise<LogScan> {
+/** Steps 1 to 3 of `recover`, which change nothing. */
+export async function checkRecovery(
+  store: LmdbStore,
+  files: readonly [LogFile, LogFile],
+  dataFile: UmemDataFile | undefined,
+): Promise<void> {
+  await scanLog(store, files, positionRead(store), dataFile);
+}
+
+async function scanLog(
+  store: LmdbStore,
+  files: readonly [LogFile, LogFile],
+  begin: LogPosition,
+  dataFile: UmemDataFile | undefined,
+): Promise<LogScan> {
   let records = 0;
   let logBytes = 0;
   let durable = sequenceAfter(begin.sequence, -1);
   /** Data of records that may be unacknowledged, with the log's extent before each. */
   let unverified: { readonly sequence: number; readonly data: readonly DataSum[]; readonly before: Omit<LogScan, 'verified'> }[] = [];
+  const generationKey = dataFile?.generationKey;
+  const stored = generationKey && store.getBinaryFast(generationKey);
+  let generation = stored && ownCopy(stored.subarray(0, stored.length));
   for await (const record of recordsFrom(files, begin)) {
+    // also of a record that is cut off below: the data file had a generation before it was logged
+    if (generationKey) generation = lastValueIn(record, generationKey) ?? generation;
     // the reader ends at damage, so no content of the files can fail this
     assert(record.sequence === sequenceAfter(begin.sequence, records), 'records are replayed in sequence, without a gap');
     if (record.durable !== undefined && sequenceDistance(durable, record.durable) > 0) {
@@ -96,12 +115,21 @@ async function scanLog(files: readonly [LogFile, LogFile], begin: LogPosition, d
     records++;
     logBytes += record.bytes;
   }
+  dataFile?.checkGeneration?.(generation, records > 0);
   const verified: DataSum[] = [];
   for (const { data, before } of unverified) {
     for (const sum of data) if (!(await hasArrived(sum, dataFile))) return { ...before, verified };
     for (const sum of data) verified.push(sum);
   }
   return { records, logBytes, isCut: false, verified };
+}
+
+function lastValueIn({ ops }: LogRecord, key: IndexKey): Uint8Array | undefined {
+  let last: Uint8Array | undefined;
+  replayOps(ops, (bytes, value) => {
+    if (value && bytes.length === key.length && bytes.every((byte, at) => byte === key.bytes[at])) last = ownCopy(value);
+  });
+  return last;
 }
 
 /**

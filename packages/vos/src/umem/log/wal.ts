@@ -18,8 +18,8 @@ export const BYTES_FIRST = 256 * 1024;
 const STEP_BYTES = 512 * 1024;
 /** When less is left and the log has not gone on in its other file, this one gets blocks while it is written. */
 const LEFT_BYTES_MIN = 32 * 1024;
-/** Zeros share no page of memory with records, which may go past the page cache. */
-const PAGE_BYTES_MAX = 64 * 1024;
+/** Growth and truncation start at a multiple of this, because file systems serialize direct writes to parts of new blocks. */
+const ALIGNMENT_BYTES = 64 * 1024;
 
 const ZEROS = new Uint8Array(STEP_BYTES);
 
@@ -43,8 +43,7 @@ export class Wal {
   static async create(files: LogFiles, path: string): Promise<void> {
     const file = await files.create(path);
     try {
-      await file.write(ZEROS, BYTES_FIRST, 0);
-      await file.sync();
+      await file.writeDurably(ZEROS, BYTES_FIRST, 0);
     } finally {
       await file.close();
     }
@@ -167,7 +166,7 @@ export class Wal {
    * active one must not be needed any more. Appends behind the new end wait as they do for growth.
    */
   shrink(end: number): void {
-    const bytes = Math.ceil(Math.max(end, this.position + LEFT_BYTES_MIN) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
+    const bytes = Math.ceil(Math.max(end, this.position + LEFT_BYTES_MIN) / ALIGNMENT_BYTES) * ALIGNMENT_BYTES;
     if (this.growing || bytes >= this.allocatedBytes) return;
     this.allocatedBytes = bytes;
     this.wanted = 0;
@@ -192,10 +191,10 @@ export class Wal {
 
   private growStep(): void {
     // records that wait for this step, or go on behind the blocks that there are, must not be overwritten by the next
-    const from = Math.ceil(Math.max(this.allocatedBytes, this.position) / PAGE_BYTES_MAX) * PAGE_BYTES_MAX;
+    const from = Math.ceil(Math.max(this.allocatedBytes, this.position) / ALIGNMENT_BYTES) * ALIGNMENT_BYTES;
     if (this.growing || !this.canGrow || from >= this.wanted) return;
-    const bytes = Math.min(STEP_BYTES, this.wanted - from);
-    const grown = this.writeZeros(from, bytes).then(
+    const bytes = Math.min(STEP_BYTES, Math.ceil((this.wanted - from) / SECTOR_BYTES) * SECTOR_BYTES);
+    const grown = this.file.writeDurably(ZEROS, bytes, from).then(
       () => {
         this.allocatedBytes = Math.max(this.allocatedBytes, from + bytes);
       },
@@ -212,10 +211,5 @@ export class Wal {
       this.growing = undefined;
       this.growStep();
     });
-  }
-
-  private async writeZeros(from: number, bytes: number): Promise<void> {
-    await this.file.write(ZEROS, bytes, from);
-    await this.file.sync();
   }
 }

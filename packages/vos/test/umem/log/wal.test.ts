@@ -1,3 +1,4 @@
+import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
 import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -100,6 +101,21 @@ describe('the log', () => {
     expect(await replayed(2, 4)).toEqual(['new']);
     // records that were lost before these leave a gap, behind which nothing counts
     expect(await replayed(2, 3)).toEqual([]);
+  });
+
+  it('has one descriptor, so that zeros and records never take different ways to the disk', async () => {
+    const log = await TextLog.open();
+    const links = readdirSync('/proc/self/fd').map((fd) => `/proc/self/fd/${fd}`);
+    const own = links.filter((link) => existsSync(link) && readlinkSync(link) === realpathSync(path));
+    await log.close();
+    expect(own).toHaveLength(1);
+  });
+
+  it('grows to a size that is no multiple of a sector', async () => {
+    const log = await TextLog.open();
+    await log.wal.blocksFor(300_001);
+    await log.close();
+    expect(log.wal.blockBytes).toBe(300_032);
   });
 
   it('grows ahead of what is written and keeps every record', async () => {
