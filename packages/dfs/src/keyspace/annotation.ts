@@ -83,6 +83,8 @@ export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch 
   const { inode } = entry;
   const stored = decodeAnnotation(entry.annotation);
   const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch);
+  // An empty file keeps no epoch: a rollback gives it one, and aggregation takes that away again.
+  const isSameContent = stored?.epoch === maxEpoch || (stored?.size === 0 && size === 0n);
   return {
     key,
     oid: inode.oid,
@@ -95,7 +97,7 @@ export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch 
     file: entry,
     above,
     annotation: stored?.payload,
-    isAnnotationStale: stored !== undefined && (stored.epoch !== maxEpoch || !objectIdEquals(stored.oid, inode.oid)),
+    isAnnotationStale: stored !== undefined && (!isSameContent || !objectIdEquals(stored.oid, inode.oid)),
   };
 }
 
