@@ -134,6 +134,10 @@ export class ContainerHandle implements VosContainer {
     return this.open().lists.akeys(params, handle);
   }
 
+  isArrayAkey(params: { oid: UnitOid; flavours: KeyFlavours; dkey: Uint8Array; akey: Uint8Array }): boolean {
+    return this.open().lists.isArrayAkey(params);
+  }
+
   listRecxs(
     params: VosListParams & { readonly dkey: Uint8Array; readonly akey: Uint8Array; readonly descending?: boolean },
     handle?: DtxHandle,

@@ -334,6 +334,8 @@ export interface VosObjects {
   listObjects(epr: EpochRange, limit: number, anchor?: Uint8Array, handle?: DtxHandle): VosPage<UnitOid>;
   listDkeys(params: VosListParams, handle?: DtxHandle): VosPage<Uint8Array>;
   listAkeys(params: VosListParams & { readonly dkey: Uint8Array }, handle?: DtxHandle): VosPage<Uint8Array>;
+  /** Whether an akey is for an array. It keeps its kind at all epochs, also without a value. */
+  isArrayAkey?(params: { oid: UnitOid; flavours: KeyFlavours; dkey: Uint8Array; akey: Uint8Array }): boolean;
   /** Visible extents of an array akey (or the single value as extent {0,1}), ascending unless `descending`. */
   listRecxs(
     params: VosListParams & { readonly dkey: Uint8Array; readonly akey: Uint8Array; readonly descending?: boolean },

@@ -2,7 +2,15 @@
 import type { Epoch, ObjectId } from '@daos/common';
 import { dcContBeginRewrite, dcContEndRewrite, type DcCont } from '@daos/container/dc';
 import { assert } from '@daos/gurt';
-import { dcObjLife, dcObjListChanges, dcObjOpen, dcObjSettleFailed, type ChangedObject, type ObjLife } from '@daos/object/dc';
+import {
+  dcObjLife,
+  dcObjListChanges,
+  dcObjListRecxs,
+  dcObjOpen,
+  dcObjSettleFailed,
+  type ChangedObject,
+  type ObjLife,
+} from '@daos/object/dc';
 
 import { ClientContainer } from './container.js';
 import type { Container } from './container_types.js';
@@ -21,6 +29,17 @@ export async function listChanges(
 export async function checkChangeLog(container: Container): Promise<void> {
   const dc = dcOf(container);
   await dcObjListChanges(dc, dc.info.openTime);
+}
+
+/** For an akey that has no value at a snapshot. False with servers before 0.7.0. */
+export async function isArrayAkey(
+  container: Container,
+  { oid, dkey, akey }: { readonly oid: ObjectId; readonly dkey: Uint8Array; readonly akey: Uint8Array },
+  epoch: Epoch,
+  signal: AbortSignal,
+): Promise<boolean> {
+  const object = dcObjOpen(dcOf(container), oid, { writable: false });
+  return (await dcObjListRecxs(object, dkey, akey, { epoch, signal, limit: 1, showsEmptyArray: true })).items.length > 0;
 }
 
 /** As `DaosObject.life`, at a snapshot or now. */

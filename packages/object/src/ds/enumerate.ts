@@ -128,6 +128,10 @@ export function serveRecxs(
     );
     const extents: bigint[] = [];
     for (const { recx, epoch, recordSize } of page.items) extents.push(recx.idx, recx.nr, epoch, BigInt(recordSize));
+    if (extents.length === 0 && input.head.flags & ObjFlag.EMPTY_ARRAY) {
+      const key = { oid: admitted.unit, flavours: admitted.flavours, dkey: input.dkey, akey: input.akey };
+      if (admitted.handle.container.isArrayAkey?.(key)) extents.push(0n, 0n, 0n, 0n);
+    }
     return { output: { extents, next: page.next, ...answerOf(admitted, admitted.epoch) } };
   });
 }

@@ -165,13 +165,13 @@ export async function dcObjListAkeys(obj: DcObject, dkey: Uint8Array, options: O
 
 /**
  * One page of the visible extents of an array akey, ascending or descending; a single value is the extent {0,1}.
- * DER_INVAL when the extents have different record sizes.
+ * DER_INVAL when the extents have different record sizes. `showsEmptyArray` is for an akey without a value: see `ObjFlag.EMPTY_ARRAY`.
  */
 export async function dcObjListRecxs(
   obj: DcObject,
   dkey: Uint8Array,
   akey: Uint8Array,
-  options: ObjListOptions & { readonly descending?: boolean | undefined } = {},
+  options: ObjListOptions & { readonly descending?: boolean | undefined; readonly showsEmptyArray?: boolean } = {},
 ): Promise<ObjPage<ObjExtent>> {
   obj.check(false);
   checkDkey(obj, dkey);
@@ -190,7 +190,7 @@ export async function dcObjListRecxs(
         rpc: OBJ_RECX_ENUMERATE,
         apiFlags: 0,
         options,
-        flags: options.descending ? ObjFlag.DESCENDING_ORDER : 0,
+        flags: (options.descending ? ObjFlag.DESCENDING_ORDER : 0) | (options.showsEmptyArray ? ObjFlag.EMPTY_ARRAY : 0),
         make: (head) => ({ head, epochLo: 0n, limit, anchor, dkey, akey }),
       },
       () => [{ obj, group, dkey, iods: all }],
@@ -198,6 +198,10 @@ export async function dcObjListRecxs(
     return { items: extentsOf(output.extents, limit), next: output.next };
   };
   if (!obj.erasure) return ask(obj.readRoute(group, dkey));
+  if (options.showsEmptyArray) {
+    const pages = await askKeyHolders(obj, obj.erasure, dkey, options, ask);
+    return { items: pages.flatMap(({ items }) => items).slice(0, 1), next: undefined };
+  }
   const range = { anchor, limit, isDescending: options.descending === true };
   return listArray(obj, obj.erasure, dkey, akey, range, options, ask);
 }

@@ -165,6 +165,13 @@ export class List {
     return { items, next: undefined };
   }
 
+  isArrayAkey({ oid, flavours, dkey, akey }: Pick<VosListParams, 'oid' | 'flavours'> & { dkey: Uint8Array; akey: Uint8Array }): boolean {
+    const { heads } = this.store;
+    const object = heads.findObject(this.container.no, oid);
+    const parent = object && heads.findDkey(object.no, dkey, flavours.dkey);
+    return parent !== undefined && heads.findAkey(parent.no, akey, flavours.akey)?.kind === IodType.ARRAY;
+  }
+
   private recxPage(
     params: VosListParams & { readonly dkey: Uint8Array; readonly akey: Uint8Array; readonly descending?: boolean },
   ): VosPage<VosRecxEntry> {
