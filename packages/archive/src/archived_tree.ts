@@ -14,6 +14,7 @@ import {
 } from '@daos/dfs/internal';
 import { assert, decodeByteText } from '@daos/gurt';
 
+import { NEEDS_ORPHANS, baseIds, resultIds } from './lineage.js';
 import {
   superblockOf,
   type ArchiveRecord,
@@ -98,10 +99,12 @@ export class ArchivedTree {
     const previous = this.chain.at(-1);
     this.superblock = record.snapshot === undefined ? undefined : superblockOf(record.props);
     if (!this.superblock) throw new DaosError('INVAL', 'it has no files, because it is not the backup of a POSIX container');
-    if (record.chain?.since !== previous?.snapshot || (previous && previous.uuid !== record.uuid)) {
+    const bases = baseIds(record);
+    if (previous ? !resultIds(previous).some((id) => bases.includes(id)) : bases.length > 0) {
       const fault = previous ? 'it does not follow the previous archive' : 'it is incremental';
       throw new DaosError('INVAL', `${fault}; give the full backup and then its increments in their order, each with --file`);
     }
+    if (previous?.chain?.lineage?.omitsOrphans && !record.chain?.lineage) throw new DaosError('INVAL', NEEDS_ORPHANS);
     this.chain.push(record);
   }
 

@@ -31,6 +31,18 @@ export interface ChainLink {
   readonly since?: Epoch | undefined;
   /** The snapshot has outlived the backup, so an increment can follow. */
   readonly isKept: boolean;
+  /** Absent before version 3. Such an archive has what belonged to running clients, and its increments rely on the orphans. */
+  readonly lineage?: Lineage;
+}
+
+export interface Lineage {
+  /** Of the snapshot and of the base: see `snapshotId`. */
+  readonly id: string;
+  readonly baseId?: string | undefined;
+  /** The snapshot had orphans, so no increment of version 2 can follow. */
+  readonly omitsOrphans: boolean;
+  /** The hold under which both containers keep their bases. */
+  readonly hold?: string | undefined;
 }
 
 /** Removes a dkey, or without one an object. What they hold afterwards follows as values. */
@@ -38,6 +50,8 @@ export interface PunchRecord {
   readonly kind: 'punch';
   readonly oid: ObjectId;
   readonly dkey?: Uint8Array | undefined;
+  /** Only for the record of an orphan, which no archive has. */
+  readonly akey?: Uint8Array | undefined;
   /** The whole object is replaced, and is a file or directory afterwards. */
   readonly isLive: boolean;
 }
@@ -59,7 +73,7 @@ export interface SingleRecord extends ValueKey {
   readonly data: Uint8Array;
 }
 
-/** Some extents of an array value; `data` has their records back to back. */
+/** Some extents of an array value; `data` has their records back to back. An empty array has none. */
 export interface ExtentsRecord extends ValueKey {
   readonly kind: 'extents';
   readonly recordSize: number;

@@ -27,6 +27,10 @@ function randomRecords(random: Random): ArchiveRecord[] {
     return { kind: 'extents', ...key(), recordSize, recxs, data: random.bytes(Number(recordCount(recxs)) * recordSize) };
   };
   const props = { alloc_oid: u64(), owner: 'zoë@', acl: some(2, () => 'A::OWNER@:rw') };
+  const text = () => random.bytes(6).toString('hex');
+  const lineage = () => ({
+    lineage: { id: text(), baseId: some(1, text)[0], omitsOrphans: random.below(2) === 0, hold: some(1, text)[0] },
+  });
   const entry = () => ({ name: random.bytes(9), oid: oid(), mtimeNs: time(), ctimeNs: time() });
   return [
     {
@@ -35,7 +39,7 @@ function randomRecords(random: Random): ArchiveRecord[] {
       label: some(1, () => 'home')[0],
       snapshot: some(1, u64)[0],
       props,
-      ...some(1, () => ({ chain: { since: some(1, u64)[0], isKept: random.below(2) === 0 } }))[0],
+      ...some(1, () => ({ chain: { since: some(1, u64)[0], isKept: random.below(2) === 0, ...some(1, lineage)[0] } }))[0],
     },
     ...some(2, (): ArchiveRecord => ({ kind: 'attribute', name: `名${random.below(9)}`, data: bytes() })),
     ...some(2, (): ArchiveRecord => ({ kind: 'punch', oid: oid(), dkey: some(1, key)[0]?.dkey, isLive: random.below(2) === 0 })),
@@ -165,8 +169,8 @@ describe('an archive', () => {
 
   it('is told from other files, and from later versions', async () => {
     const later = await write(randomRecords(seededRandom(1)));
-    later.writeUInt32LE(3, 12);
-    expect((await read(later)).error).toContain('the archive has version 3');
+    later.writeUInt32LE(4, 12);
+    expect((await read(later)).error).toContain('the archive has version 4');
     expect((await read(Buffer.from('text'))).error).toContain('not a container archive');
     expect((await read(Buffer.alloc(0))).error).toContain('the archive is empty');
   });

@@ -1,7 +1,8 @@
 // For the packages of this project only: not part of the public API.
 export { xattrKey } from './entry.js';
+export { ClientState, clientRecordAt, dataChanges } from './history/client_state.js';
 export { checkSnapshots, diffSnapshots, type PathChange } from './history/diff.js';
-export { EpochWriter, readChangedTimes, type ObjectEpoch } from './history/entry_times.js';
+export { EpochWriter, readChangedTimes, type CommonSnapshot, type ObjectEpoch } from './history/entry_times.js';
 export { markAlive, treeChanges } from './history/tree_changes.js';
 export { TreeView } from './history/tree_view.js';
 export { AnnotationOffset } from './keyspace/annotation.js';

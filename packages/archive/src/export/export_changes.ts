@@ -29,19 +29,21 @@ export async function exportChanges(container: Container, sink: RecordSink, opti
   const from = new TreeView(container, options.from === undefined ? undefined : container.txOpenSnap(options.from), signal);
   const to = new TreeView(container, at, signal);
   const tree = superblock && (await treeChanges(superblock, options.changed, from, to));
+  const { changed } = tree ?? options;
   const isLive = ({ oid }: ChangedObject): boolean => tree?.live.has(objectIdToString(oid)) ?? false;
   // Punching its dkeys would leave an object that the second state does not have.
   const absent = new Set<ChangedObject>();
-  await forEachLimit(options.changed, LISTINGS_IN_FLIGHT, async (object) => {
+  await forEachLimit(changed, LISTINGS_IN_FLIGHT, async (object) => {
     if (object.dkeys && !isLive(object) && !(await to.hasKeys(object.oid))) absent.add(object);
   });
-  for (const object of options.changed) {
+  for (const key of tree?.removed ?? []) await sink({ kind: 'punch', ...key, isLive: false });
+  for (const object of changed) {
     const { oid, dkeys } = object;
     if (!dkeys || absent.has(object)) await sink({ kind: 'punch', oid, isLive: isLive(object) });
     else for (const dkey of dkeys) await sink({ kind: 'punch', oid, dkey, isLive: false });
   }
   totals.objects += absent.size;
-  await new ObjectExporter(container, at, sink, totals, signal).changes(options.changed.filter((object) => !absent.has(object)));
+  await new ObjectExporter(container, at, sink, totals, signal).changes(changed.filter((object) => !absent.has(object)));
   if (tree) await readChangedTimes(tree, to, timesSinkOf(sink));
 }
 

@@ -1,12 +1,14 @@
-import type { Container, PropValues } from '@daos/client';
+import type { Container, PropValues, Snapshot } from '@daos/client';
 import { listChanges } from '@daos/client/internal';
 import { CONTAINER_PROPERTIES, DaosError, isDaosError, type Epoch } from '@daos/common';
 import { isExtraProperty } from '@daos/common/internal';
 import { dfsReadTimes } from '@daos/dfs';
-import { checkSnapshots } from '@daos/dfs/internal';
+import { ClientState, TreeView, checkSnapshots } from '@daos/dfs/internal';
 
+import { ORIGINAL_QUOTAS } from '../import/quotas.js';
+import { lacksOrphans, snapshotId } from '../lineage.js';
 import { explain } from '../refusal.js';
-import { superblockOf, type ChainLink, type RecordSink, type Totals } from '../records.js';
+import { superblockOf, type ChainLink, type Lineage, type RecordSink, type Totals } from '../records.js';
 import { exportChanges, timesSinkOf } from './export_changes.js';
 import { ObjectExporter } from './export_objects.js';
 
@@ -17,7 +19,9 @@ export interface ExportOptions {
   /** Undefined: properties and attributes only. */
   readonly snapshot: Epoch | undefined;
   /** Default: all objects, and no increment can follow. */
-  readonly chain?: ChainLink;
+  readonly chain?: Omit<ChainLink, 'lineage'>;
+  /** See `Lineage`. */
+  readonly hold?: string | undefined;
   readonly signal: AbortSignal;
   readonly notice: (text: string) => void;
   /** Updated as the export proceeds. */
@@ -32,29 +36,46 @@ export async function exportContainer(container: Container, sink: RecordSink, op
   }
   // Read after the snapshot was taken, so that `alloc_oid` covers every ID in it.
   const props = await readProps(container, options);
+  const [superblock, at] = [superblockOf(props), snapshot === undefined ? undefined : container.txOpenSnap(snapshot)];
+  const clients = superblock && at && (await ClientState.read(superblock, new TreeView(container, at, signal)));
   await sink({
     kind: 'container',
     uuid: container.uuid,
     label: container.label,
     snapshot,
     props,
-    ...(snapshot !== undefined && { chain }),
+    ...(snapshot !== undefined && { chain: { ...chain, lineage: await lineageOf(container, clients, { ...options, snapshot }) } }),
   });
   await exportAttributes(container, sink, signal);
-  if (snapshot !== undefined) await exportObjects(container, sink, props, { ...options, snapshot });
+  if (snapshot !== undefined) await exportObjects(container, sink, clients, { ...options, snapshot });
   await sink({ kind: 'end', objects: totals.objects, bytes: totals.bytes });
+}
+
+async function lineageOf(
+  container: Container,
+  clients: ClientState | undefined,
+  { snapshot, chain, hold, signal }: ExportOptions & { readonly snapshot: Epoch },
+): Promise<Lineage> {
+  const all = await container.snapshots({ signal });
+  const at = (epoch: Epoch): Snapshot => all.find((one) => one.epoch === epoch) ?? { epoch, name: undefined };
+  return {
+    id: snapshotId(container.uuid, at(snapshot)),
+    baseId: chain?.since === undefined ? undefined : snapshotId(container.uuid, at(chain.since)),
+    omitsOrphans: (clients?.orphans.size ?? 0) > 0 || lacksOrphans(at(snapshot)),
+    hold,
+  };
 }
 
 async function exportObjects(
   container: Container,
   sink: RecordSink,
-  props: PropValues,
+  clients: ClientState | undefined,
   { snapshot, chain, signal, totals }: ExportOptions & { readonly snapshot: Epoch },
 ): Promise<void> {
-  const [since, superblock] = [chain?.since, superblockOf(props)];
+  const [since, superblock] = [chain?.since, clients?.superblock];
   if (since === undefined) {
     const at = container.txOpenSnap(snapshot);
-    await new ObjectExporter(container, at, sink, totals, signal).objects(container.objects({ signal, tx: at }));
+    await new ObjectExporter(container, at, sink, totals, signal, clients).objects(container.objects({ signal, tx: at }));
     if (superblock) await dfsReadTimes(superblock, { container, snapshot: at, signal, ...timesSinkOf(sink) });
   } else {
     const changed = await listChanges(container, since, snapshot, signal);
@@ -89,6 +110,6 @@ async function exportAttributes(container: Container, sink: RecordSink, signal: 
       if (isDaosError(error, 'NONEXIST')) return [];
       throw error;
     });
-    if (data) await sink({ kind: 'attribute', name, data });
+    if (data && name !== ORIGINAL_QUOTAS) await sink({ kind: 'attribute', name, data });
   }
 }

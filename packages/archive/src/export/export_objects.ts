@@ -1,6 +1,7 @@
 import type { Container, DaosObject, Tx } from '@daos/client';
-import type { ChangedObject } from '@daos/client/internal';
+import { isArrayAkey, type ChangedObject } from '@daos/client/internal';
 import { DaosError, objectIdToString, objectIdType, objectTypeIsArray, type ObjectId, type Recx } from '@daos/common';
+import type { ClientState } from '@daos/dfs/internal';
 import { Semaphore, forEachLimit } from '@daos/gurt';
 
 import { ByteBudget } from '../byte_budget.js';
@@ -38,6 +39,8 @@ export class ObjectExporter {
     private readonly sink: RecordSink,
     private readonly totals: Totals,
     signal: AbortSignal,
+    /** What to leave out. */
+    private readonly clients?: ClientState,
   ) {
     this.scope = new FailureScope(signal);
     this.options = { signal: this.scope.signal };
@@ -79,7 +82,9 @@ export class ObjectExporter {
       return batch.filter((_, i) => !isDone[i]);
     };
     const waiting: T[] = [];
-    for await (const one of all) if (waiting.push(one) === BATCH_ITEMS) yield* await restOf(waiting.splice(0));
+    for await (const one of all) {
+      if (!this.clients?.has(itemOf(one)) && waiting.push(one) === BATCH_ITEMS) yield* await restOf(waiting.splice(0));
+    }
     yield* await restOf(waiting);
   }
 
@@ -114,7 +119,11 @@ export class ObjectExporter {
       anchor = next;
     } while (anchor);
     // An empty value has a key that listings show, such as an empty extended attribute. In an array object it is only a hole.
-    if (isEmpty && !objectTypeIsArray(objectIdType(key.oid))) await this.emit({ kind: 'single', ...key, data: NO_DATA });
+    if (!isEmpty || objectTypeIsArray(objectIdType(key.oid))) return;
+    const isArray = await isArrayAkey(this.container, key, this.snapshot.epoch, this.options.signal);
+    await this.emit(
+      isArray ? { kind: 'extents', ...key, recordSize: 0, recxs: [], data: NO_DATA } : { kind: 'single', ...key, data: NO_DATA },
+    );
   }
 
   private async fetch(object: DaosObject, key: ValueKey, recordSize: number, recxs: readonly Recx[]): Promise<ValueRecord> {
@@ -131,6 +140,7 @@ export class ObjectExporter {
   }
 
   private async emit(record: ValueRecord): Promise<void> {
+    if (this.clients?.has(record)) return;
     await this.sink(record);
     this.totals.bytes += record.data.length;
   }

@@ -4,12 +4,12 @@ import { createHash } from 'node:crypto';
 
 import { DaosError, isDaosError } from '@daos/common';
 
-import { decodeRecord, encodeRecord, type EncodedRecord } from './record_codec.js';
+import { decodeRecord, encodeRecord, versionOf, type EncodedRecord } from './record_codec.js';
 import type { ArchiveRecord, RecordSink } from '../records.js';
 
 /** As in PNG, the first and last bytes reveal a transfer in text mode. */
 const MAGIC = Buffer.from('\x89DAOSARC\r\n\x1a\n', 'latin1');
-export const VERSIONS = [1, 2];
+export const VERSIONS = [1, 2, 3];
 const PREAMBLE_BYTES = MAGIC.length + 4;
 /** Type (1 byte), length of the body (4), length of the data (4). */
 const HEADER_BYTES = 9;
@@ -41,7 +41,7 @@ export function archiveWriter(write: (bytes: Uint8Array) => Promise<void>): Reco
   return (record) => {
     if (!digest) {
       const preamble = Buffer.alloc(PREAMBLE_BYTES);
-      preamble.writeUInt32LE('chain' in record ? 2 : 1, MAGIC.copy(preamble));
+      preamble.writeUInt32LE(versionOf(record), MAGIC.copy(preamble));
       pending.push(preamble);
       digest = digestOf(pending);
     }
@@ -103,7 +103,7 @@ class FrameReader {
     if (!VERSIONS.includes(version.readUInt32LE())) {
       throw new DaosError(
         'DF_INCOMPT',
-        `the archive has version ${version.readUInt32LE()} and this release reads ${VERSIONS.join(' and ')}; upgrade daos`,
+        `the archive has version ${version.readUInt32LE()} and this release reads ${VERSIONS.join(', ')}; upgrade daos`,
       );
     }
     this.digest = digestOf([magic, version]);

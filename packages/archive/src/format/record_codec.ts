@@ -23,7 +23,9 @@ const RecordType = {
   chainedContainer: 7,
   punch: 8,
   epochs: 9,
+  identifiedContainer: 10,
 } as const;
+const CONTAINER_TYPES = { 1: RecordType.container, 2: RecordType.chainedContainer, 3: RecordType.identifiedContainer } as const;
 
 const PROPERTY = f.struct({ name: f.str, number: f.nullable(f.u64), text: f.nullable(f.str), list: f.nullable(f.array(f.str)) });
 const KEY = { oid: f.oid, dkey: f.bytes, akey: f.bytes };
@@ -33,7 +35,10 @@ const TIME = f.struct({ seconds: f.u64, nanoseconds: f.u32 });
 const DESCRIPTION = { uuid: f.uuid, label: f.nullable(f.str), snapshot: f.nullable(f.u64), props: f.array(PROPERTY) };
 
 const CONTAINER = messageCodec(DESCRIPTION);
-const CHAINED_CONTAINER = messageCodec({ ...DESCRIPTION, since: f.nullable(f.u64), isKept: f.bool });
+const CHAINED = { ...DESCRIPTION, since: f.nullable(f.u64), isKept: f.bool };
+const CHAINED_CONTAINER = messageCodec(CHAINED);
+const LINEAGE = f.struct({ id: f.str, baseId: f.nullable(f.str), omitsOrphans: f.bool, hold: f.nullable(f.str) });
+const IDENTIFIED_CONTAINER = messageCodec({ ...CHAINED, lineage: LINEAGE });
 const PUNCH = messageCodec({ oid: f.oid, dkey: f.nullable(f.bytes), isLive: f.bool });
 const EPOCHS = messageCodec({ objects: f.array(f.struct({ oid: f.oid, epoch: f.u64 })) });
 const ATTRIBUTE = messageCodec({ name: f.str });
@@ -57,8 +62,14 @@ interface StoredTime {
   readonly nanoseconds: number;
 }
 
+/** The version of the archive that begins with a record. */
+export function versionOf(first: ArchiveRecord): keyof typeof CONTAINER_TYPES {
+  if (first.kind !== 'container' || !first.chain) return 1;
+  return first.chain.lineage ? 3 : 2;
+}
+
 export function encodeRecord(record: ArchiveRecord): EncodedRecord {
-  const type = RecordType[record.kind === 'container' && record.chain ? 'chainedContainer' : record.kind];
+  const type = record.kind === 'container' ? CONTAINER_TYPES[versionOf(record)] : RecordType[record.kind];
   return { type, body: encodeBody(record), data: 'data' in record ? record.data : NO_DATA };
 }
 
@@ -74,6 +85,7 @@ function encodeBody(record: ArchiveRecord): Uint8Array {
   switch (record.kind) {
     case 'container': {
       const fields = { ...record, props: Object.entries(record.props).map(([name, value]) => encodeProperty(name, value)) };
+      if (record.chain?.lineage) return IDENTIFIED_CONTAINER.encode({ ...fields, ...record.chain, lineage: record.chain.lineage });
       return record.chain ? CHAINED_CONTAINER.encode({ ...fields, ...record.chain }) : CONTAINER.encode(fields);
     }
     case 'punch':
@@ -107,8 +119,10 @@ function decodeBody(type: number, body: Uint8Array, data: Uint8Array): ArchiveRe
       const { uuid, label, snapshot, props } = CONTAINER.decode(body);
       return { kind: 'container', uuid, label, snapshot, props: Object.fromEntries(props.map(decodeProperty)) };
     }
-    case RecordType.chainedContainer: {
-      const { uuid, label, snapshot, props, ...chain } = CHAINED_CONTAINER.decode(body);
+    case RecordType.chainedContainer:
+    case RecordType.identifiedContainer: {
+      const codec = type === RecordType.chainedContainer ? CHAINED_CONTAINER : IDENTIFIED_CONTAINER;
+      const { uuid, label, snapshot, props, ...chain } = codec.decode(body);
       return { kind: 'container', uuid, label, snapshot, props: Object.fromEntries(props.map(decodeProperty)), chain };
     }
     case RecordType.punch:

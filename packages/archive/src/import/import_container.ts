@@ -1,9 +1,10 @@
 import type { Pool } from '@daos/client';
-import { DaosError } from '@daos/common';
+import { DaosError, objectIdType, type ObjectId } from '@daos/common';
+import { OTYPE_DIRECTORY, XATTR_PREFIX, clientRecordAt } from '@daos/dfs/internal';
 import { assert } from '@daos/gurt';
 
 import { FailureScope } from '../failure_scope.js';
-import type { ContainerRecord, EndRecord, RecordSink } from '../records.js';
+import { superblockOf, type ArchiveRecord, type ContainerRecord, type EndRecord, type RecordSink } from '../records.js';
 import type { Destination, ImportOptions, Importer } from './importer.js';
 import { Increment } from './increment.js';
 import { NewContainer } from './new_container.js';
@@ -22,14 +23,17 @@ export async function importContainer(
   produce: (sink: RecordSink, signal: AbortSignal) => Promise<unknown>,
 ): Promise<Imported> {
   const scope = new FailureScope(options.signal);
-  const state: { importer?: Importer; end?: EndRecord; hasS3Grants?: boolean } = {};
+  const state: { importer?: Importer; superblock?: ObjectId | undefined; end?: EndRecord; hasS3Grants?: boolean } = {};
   const sink: RecordSink = async (record) => {
     scope.signal.throwIfAborted();
-    if (record.kind === 'container') return (state.importer = importerFor(pool, record, options, scope)).begin();
+    if (record.kind === 'container') {
+      state.superblock = superblockOf(record.props);
+      return (state.importer = importerFor(pool, record, options, scope)).begin();
+    }
     assert(state.importer, 'the container record comes first');
     state.hasS3Grants ||= record.kind === 'attribute' && S3_GRANTS.includes(record.name);
     if (record.kind === 'end') state.end = record;
-    else await state.importer.apply(record);
+    else if (!isOmitted(record, state.superblock, options)) await state.importer.apply(record);
   };
   try {
     await scope.run(() => produce(sink, scope.signal));
@@ -44,6 +48,13 @@ export async function importContainer(
     await state.importer?.discard();
     throw error;
   }
+}
+
+/** Archives before version 3 have the sessions and locks of the original's clients. */
+function isOmitted(record: ArchiveRecord, superblock: ObjectId | undefined, { skipsEmpty }: ImportOptions): boolean {
+  if (superblock && 'oid' in record && clientRecordAt(superblock, record) === 'session') return true;
+  if (!skipsEmpty || record.kind !== 'single' || record.data.length > 0) return false;
+  return !superblock || objectIdType(record.oid) !== OTYPE_DIRECTORY || Buffer.from(record.akey).indexOf(XATTR_PREFIX) !== 0;
 }
 
 function importerFor(pool: Pool, record: ContainerRecord, options: ImportOptions, scope: FailureScope): Importer {

@@ -25,6 +25,8 @@ export interface ImportOptions {
   readonly translation?: (container: Container) => Promise<Translation>;
   /** An increment rolls a container back that has changed since its base, and evicts the writers. */
   readonly force?: boolean;
+  /** Leaves out the akeys without a value, except those of files. Archives before version 3 do not say which of them are arrays. */
+  readonly skipsEmpty?: boolean;
   readonly progress?: Pick<Progress, 'searched'>;
   readonly signal: AbortSignal;
   readonly notice: (text: string) => void;

@@ -59,7 +59,7 @@ export class MoreRedundancy implements Translation {
   private readonly ids = new Map<string, ObjectId>();
   /** The dkeys of the superblock's object that are copied, by the old dkey. */
   private readonly sharedKeys = new Map<string, Buffer>([ROOT_NAME, SUPERBLOCK_DKEY].map((key) => [key.toString(), key]));
-  private files: { readonly superblock: ObjectId; readonly orphans: ObjectId } | undefined;
+  private superblock: ObjectId | undefined;
 
   private constructor(
     private readonly source: Source,
@@ -106,7 +106,7 @@ export class MoreRedundancy implements Translation {
     const { container, snapshot, signal, progress } = this.source;
     await using mount = await dfsMount(container, { snapshot });
     const { hints } = mount.fs.superblock;
-    this.files = { superblock, orphans: mount.fs.orphans.tableOid };
+    this.superblock = superblock;
     this.assign(superblock, superblock, 0);
     // With IDs of the copy's own, its files are bounded.
     const lo = await (this.copy.allocFileOids?.() ?? this.copy.allocOids(1));
@@ -135,7 +135,6 @@ export class MoreRedundancy implements Translation {
       const dkey = this.newKey(record.oid, record.dkey);
       return dkey && { ...record, oid, dkey, data: this.newData(record) };
     }
-    if (this.files && objectIdEquals(record.oid, this.files.orphans)) return undefined;
     if (this.suffices(objectIdClassId(record.oid))) return record;
     this.uncarried.objects.add(objectIdToString(record.oid));
     return undefined;
@@ -163,7 +162,7 @@ export class MoreRedundancy implements Translation {
   }
 
   private newKey(object: ObjectId, dkey: Uint8Array): Uint8Array | undefined {
-    return this.files && objectIdEquals(object, this.files.superblock) ? this.sharedKeys.get(Buffer.from(dkey).toString()) : dkey;
+    return this.superblock && objectIdEquals(object, this.superblock) ? this.sharedKeys.get(Buffer.from(dkey).toString()) : dkey;
   }
 
   private newId(old: ObjectId): ObjectId {

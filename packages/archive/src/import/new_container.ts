@@ -5,10 +5,13 @@ import { assert } from '@daos/gurt';
 import { KEYS_CONTAINER } from '@daos/s3/keys';
 
 import type { FailureScope } from '../failure_scope.js';
-import type { AttributeRecord, ContainerRecord, ObjectRecord } from '../records.js';
+import { resultName } from '../lineage.js';
+import { superblockOf, type AttributeRecord, type ContainerRecord, type ObjectRecord } from '../records.js';
+import { advanceAllocator } from './allocator.js';
 import type { Destination, ImportOptions, Importer, Translation } from './importer.js';
+import { freeOrphans } from './inherited_orphans.js';
 import { ObjectWriter } from './object_writer.js';
-import { restoredName } from './snapshot_names.js';
+import { ORIGINAL_QUOTAS, quotasText } from './quotas.js';
 
 const OWNER_ONLY_ACL: readonly string[] = ['A::OWNER@:rwdtTaAo'];
 /** Set last: they make the container usable, and may take away the caller's access. The original may have exceeded its quota. */
@@ -61,8 +64,9 @@ export class NewContainer implements Importer {
     const { container, writer, label, props } = this.draft;
     const { original } = this;
     await writer.finish();
-    const snapshot = original.chain?.isKept ? restoredName(original.uuid, original.snapshot) : undefined;
-    if (snapshot !== undefined) await container.createSnapshot({ name: snapshot });
+    const snapshot = original.chain?.isKept ? await this.takeBase(container) : undefined;
+    const superblock = superblockOf(props);
+    if (superblock && snapshot === undefined && !original.chain?.lineage) await freeOrphans(container, superblock, this.scope);
     const final = Object.entries(props).filter(
       ([name]) => FINAL_PROPERTIES.includes(name) && (name !== 'owner' || this.options.keepsOwner),
     );
@@ -103,6 +107,16 @@ export class NewContainer implements Importer {
     await options.admit?.(container);
     const translation = await options.translation?.(container);
     this.draft = { container, writer: new ObjectWriter(container, scope), translation, label, props: { ...props, ...translation?.props } };
+  }
+
+  /** Prepares the container for increments, and returns the name of their first base. */
+  private async takeBase(container: Container): Promise<string> {
+    const { original } = this;
+    const [name, quotas] = [resultName(original), quotasText(original.props)];
+    await advanceAllocator(container, original.props);
+    if (quotas !== undefined) await container.setAttrs({ [ORIGINAL_QUOTAS]: quotas });
+    await container.createSnapshot({ name });
+    return name;
   }
 }
 

@@ -1,7 +1,7 @@
 import type { Container } from '@daos/client';
-import type { Epoch, ObjectId } from '@daos/common';
+import type { ObjectId } from '@daos/common';
 import { dfsWriteTimes } from '@daos/dfs';
-import { EpochWriter, TreeView } from '@daos/dfs/internal';
+import { EpochWriter, TreeView, type CommonSnapshot } from '@daos/dfs/internal';
 
 import type { FailureScope } from '../failure_scope.js';
 import type { ObjectRecord, Progress } from '../records.js';
@@ -33,10 +33,10 @@ export class ObjectWriter {
   }
 
   /** Resolves when everything is durable. For the arguments, see `EpochWriter.finish`. */
-  async finish(superblock?: ObjectId, copiedAt?: Epoch): Promise<void> {
+  async finish(superblock?: ObjectId, common?: CommonSnapshot): Promise<void> {
     await this.punches.flush();
     await this.values.flush();
-    if (superblock) await this.epochs.finish(superblock, copiedAt);
+    if (superblock) await this.epochs.finish(superblock, common);
   }
 
   /** Resolves when no request is in flight. */

@@ -5,6 +5,7 @@ import { markAlive } from '@daos/dfs/internal';
 import { ByteBudget } from '../byte_budget.js';
 import type { FailureScope } from '../failure_scope.js';
 import type { PunchRecord, ValueRecord } from '../records.js';
+import { refusal } from '../refusal.js';
 
 const BYTES_IN_FLIGHT = 32 * 1024 * 1024;
 /** A request counts as at least this much, which bounds the number of requests in flight. */
@@ -69,7 +70,7 @@ export class ValueWriter {
     const charged = Math.max(bytes, REQUEST_BYTES_MIN);
     await this.budget.acquire(charged);
     const release = (): void => this.budget.release(charged);
-    this.scope.run(write).then(release, release);
+    this.scope.run(() => write().catch(explainKind)).then(release, release);
     this.scope.signal.throwIfAborted();
   }
 
@@ -83,17 +84,24 @@ export class ValueWriter {
     return this.container.objOpen(oid).update(tx, dkey, [iod], { signal: this.scope.signal });
   }
 
-  /** A reader cannot tell which kind of value an empty akey is for, and an akey that has history keeps its kind. */
-  private updateEmpty(record: ValueRecord): Promise<void> {
-    return this.update(undefined, record).catch((error: unknown) => {
+  /** An akey that has history keeps its kind, and releases before 0.7.0 take an empty array for a single value. */
+  private updateEmpty({ kind, oid, dkey, akey, data }: ValueRecord): Promise<void> {
+    this.checkFits(oid);
+    const write = (isArray: boolean): Promise<void> => {
+      const iod: UpdateIod = isArray
+        ? { akey, type: 'array', recxs: [{ idx: 0n, nr: 1n }], value: null }
+        : { akey, type: 'single', value: data };
+      return this.container.objOpen(oid).update(undefined, dkey, [iod], { signal: this.scope.signal });
+    };
+    return write(kind === 'extents').catch((error: unknown) => {
       if (!isDaosError(error, 'NO_PERM')) throw error;
-      const hole: UpdateIod = { akey: record.akey, type: 'array', recxs: [{ idx: 0n, nr: 1n }], value: null };
-      return this.container.objOpen(record.oid).update(undefined, record.dkey, [hole], { signal: this.scope.signal });
+      return write(kind !== 'extents');
     });
   }
 
-  private async punch(tx: Transaction, { oid, dkey, isLive }: PunchRecord): Promise<void> {
+  private async punch(tx: Transaction, { oid, dkey, akey, isLive }: PunchRecord): Promise<void> {
     const object = this.container.objOpen(oid);
+    if (dkey && akey) return object.punchAkeys(tx, dkey, [akey]);
     await (dkey ? object.punchDkey(tx, dkey) : object.punch(tx));
     if (isLive) await markAlive(tx, object);
   }
@@ -105,4 +113,10 @@ export class ValueWriter {
     this.container.generateOid({ hi: 0n, lo: 1n }, objectIdType(oid), { class: name.replace(/G\w+$/, 'G1') });
     this.fitting.add(name);
   }
+}
+
+function explainKind(error: unknown): never {
+  if (!isDaosError(error, 'NO_PERM') || !error.detail.includes('the akey holds')) throw error;
+  const remedy = 'restore a new full backup, or all archives again with --skip-empty if a release before 0.7.0 wrote them';
+  throw refusal('NO_PERM', `an akey has another kind of value in this container or its snapshots than in the archive; ${remedy}`);
 }

@@ -34,6 +34,12 @@ export interface ObjectEpoch {
   readonly epoch: Epoch;
 }
 
+/** The epochs are those of another container, whose snapshot `since` equals the snapshot `base` of this one. */
+export interface CommonSnapshot {
+  readonly since: Epoch;
+  readonly base: Epoch;
+}
+
 interface TimesSink {
   readonly emit: (times: DirectoryTimes) => Promise<void>;
   /** If present, it gets the directories, in place of `emit`. */
@@ -110,19 +116,19 @@ export class EpochWriter {
     }
   }
 
-  /**
-   * Searches the tree for the entries of the files, and stores their times. `copiedAt`: the epochs are those of another container, and the
-   * inodes here have the times of that one's snapshot.
-   */
-  async finish(superblock: ObjectId, copiedAt: Epoch | undefined): Promise<void> {
+  /** Searches the tree for the entries of the files, and stores their times. */
+  async finish(superblock: ObjectId, common: CommonSnapshot | undefined): Promise<void> {
     const { view, files } = this;
+    const unwritten = common && (await this.unwrittenEpochs(common));
     const found = new Map<StoredEntry, EntryTimes>();
     const visit = (entry: StoredEntry): void => {
       const id = objectIdToString(entry.inode.oid);
       const file = files.get(id);
       if (!file) return;
       files.delete(id);
-      found.set(entry, timesOf({ ...entry, ...file, inode: { ...entry.inode, objectHlc: copiedAt ?? entry.inode.objectHlc } }));
+      const own = unwritten?.get(id);
+      const inode = common && own === undefined ? { ...entry.inode, objectHlc: common.since } : entry.inode;
+      found.set(entry, timesOf({ ...entry, oid: file.oid, epoch: own ?? file.epoch, inode }));
     };
     await view.walk(superblock, visit, () => files.size === 0);
     await forEachLimit(groupsByDirectory(found.keys()), QUERIES_IN_FLIGHT, async ({ directory, all }) => {
@@ -132,6 +138,18 @@ export class EpochWriter {
       }
       await this.add([{ oid: directory, epoch }]);
     });
+  }
+
+  /** The change log also names files that were not written. They keep the times that they had here. */
+  private async unwrittenEpochs({ since, base }: CommonSnapshot): Promise<Map<string, Epoch>> {
+    const { container, signal } = this.view;
+    const view = new TreeView(container, container.txOpenSnap(base), signal);
+    const found = new Map<string, Epoch>();
+    for (const oids of pagesOf([...this.files.values()].flatMap(({ oid, epoch }) => (epoch <= since ? oid : [])))) {
+      const epochs = await view.maxEpochs(oids);
+      oids.forEach((oid, i) => found.set(objectIdToString(oid), epochs[i] ?? 0n));
+    }
+    return found;
   }
 }
 

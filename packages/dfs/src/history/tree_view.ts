@@ -88,7 +88,7 @@ export class TreeView {
     return epochs;
   }
 
-  private open(oid: ObjectId): DaosObject {
+  open(oid: ObjectId): DaosObject {
     this.signal.throwIfAborted();
     return this.container.objOpen(oid, { mode: 'ro', at: this.at });
   }

@@ -40,7 +40,7 @@ export interface Part {
 }
 
 export class UploadRecords {
-  constructor(private readonly fs: FileSystem) {}
+  constructor(private readonly fs: Pick<FileSystem, 'shared'>) {}
 
   async upload(id: string, tx?: Tx): Promise<Upload | undefined> {
     return (await this.fetch<Upload>(UPLOADS_DKEY, [id], tx))[0];

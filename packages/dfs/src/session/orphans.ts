@@ -1,4 +1,4 @@
-import type { DaosObject, Transaction } from '@daos/client';
+import type { DaosObject, Transaction, Tx } from '@daos/client';
 import { ObjectType, objectIdParse, objectIdToString, type ObjectId } from '@daos/common';
 import { errorMessage, getLogger } from '@daos/gurt';
 
@@ -11,14 +11,20 @@ const RECORD_VERSION = 1;
 const RECORD_NAME = /^([0-9a-f]+)\/(\d+\.\d+)$/;
 const AKEY = 'orphan';
 /** Earlier releases have all records as akeys of this dkey of the superblock's object. */
-const OLD_DKEY = 'orphans';
+export const OLD_DKEY = 'orphans';
 const TYPE_SHIFT = 56n;
 
 /** Where a record is stored. Its value is one byte: the version. */
-interface Place {
+export interface Place {
   readonly object: DaosObject;
   readonly dkey: string;
   readonly akey: string;
+}
+
+export interface OrphanRecord {
+  readonly place: Place;
+  readonly session: string;
+  readonly oid: ObjectId;
 }
 
 /**
@@ -26,7 +32,6 @@ interface Place {
  * once that session has died. The records are dkeys of an object of their own, so that they do not conflict with each other.
  */
 export class Orphans {
-  /** The ID of the superblock's object, with another type. */
   readonly tableOid: ObjectId;
   /** The session under which each of this client's orphans is recorded. */
   private readonly owners = new Map<string, string>();
@@ -36,7 +41,7 @@ export class Orphans {
   private reaping: Promise<void> | undefined;
 
   constructor(private readonly fs: FileSystem) {
-    this.tableOid = { hi: fs.shared.oid.hi | (BigInt(ObjectType.AKEY_LEXICAL) << TYPE_SHIFT), lo: fs.shared.oid.lo };
+    this.tableOid = orphanTableOf(fs.shared.oid);
   }
 
   /** Before `record`. Undefined when the session is stored and alive. */
@@ -132,15 +137,8 @@ export class Orphans {
   }
 
   /** The records of all sessions. */
-  async *list(): AsyncGenerator<{ readonly place: Place; readonly session: string; readonly oid: ObjectId }> {
-    for (const isOld of [false, true]) {
-      for await (const key of isOld ? this.fs.shared.akeys(OLD_DKEY) : this.table.dkeys()) {
-        const [name, session, file] = RECORD_NAME.exec(Buffer.from(key).toString('latin1')) ?? [];
-        if (name === undefined || session === undefined || file === undefined) continue;
-        const place = isOld ? { object: this.fs.shared, dkey: OLD_DKEY, akey: name } : { object: this.table, dkey: name, akey: AKEY };
-        yield { place, session, oid: objectIdParse(file) };
-      }
-    }
+  list(): AsyncGenerator<OrphanRecord> {
+    return orphanRecords(this.fs.shared, this.table);
   }
 
   private get table(): DaosObject {
@@ -161,8 +159,24 @@ export class Orphans {
   }
 }
 
+/** The ID of the superblock's object, with another type. */
+export function orphanTableOf({ hi, lo }: ObjectId): ObjectId {
+  return { hi: hi | (BigInt(ObjectType.AKEY_LEXICAL) << TYPE_SHIFT), lo };
+}
+
+export async function* orphanRecords(shared: DaosObject, table: DaosObject): AsyncGenerator<OrphanRecord> {
+  for (const isOld of [false, true]) {
+    for await (const key of isOld ? shared.akeys(OLD_DKEY) : table.dkeys()) {
+      const [name, session, file] = RECORD_NAME.exec(Buffer.from(key).toString('latin1')) ?? [];
+      if (name === undefined || session === undefined || file === undefined) continue;
+      const place = isOld ? { object: shared, dkey: OLD_DKEY, akey: name } : { object: table, dkey: name, akey: AKEY };
+      yield { place, session, oid: objectIdParse(file) };
+    }
+  }
+}
+
 /** A later release may mean something else by a record of another version. */
-async function exists(tx: Transaction, { object, dkey, akey }: Place): Promise<boolean> {
+export async function exists(tx: Tx | undefined, { object, dkey, akey }: Place): Promise<boolean> {
   const [record] = await object.fetch(tx, dkey, [{ akey, type: 'single' }]);
   return record !== undefined && record.size > 0 && record.data[0] === RECORD_VERSION;
 }

@@ -26,6 +26,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
           props,
           keepsOwner: context.options.takeOwnership !== true,
           force: context.options.force === true,
+          skipsEmpty: context.options.skipEmpty === true,
           progress,
           signal,
           notice: (text) => io.notice(text),

@@ -73,6 +73,7 @@ export const RESTORE: CliVerb = {
     INPUT,
     propertiesOption(REPLACEABLE),
     { flags: '--force', description: 'before an increment, evict the writers and roll the container back to its base' },
+    { flags: '--skip-empty', description: 'leave out akeys without a value, whose kind archives before 0.7.0 do not record' },
     { flags: '--take-ownership', description: 'own the new container instead of the original owner' },
   ],
   args: [POOL_ARGUMENT, { name: 'label' }],
