@@ -71,16 +71,17 @@ describe('format and start', () => {
     expect((await poolList(system.client, { noQuery: true })).pools).toEqual([]);
   });
 
-  it('keeps what there is when a format is refused for want of room', async () => {
-    const system = await running();
+  it('keeps what there is when a format is refused for want of room on one engine', async () => {
+    const system = await running(2);
     await createPool(system, 'tank');
     await system.stop();
     const config = system.config();
-    const engines = config.engines.map((engine) => ({ ...engine, scm: { ...engine.scm, sizeBytes: 2n ** 60n } }));
+    const engines = config.engines.map((engine, i) => (i === 0 ? engine : { ...engine, scm: { ...engine.scm, sizeBytes: 2n ** 60n } }));
     system.server = await DaosServer.start({ ...config, engines }, await openNullLog());
     await system.waitJoined();
     const { answers } = await storageFormat(system.client, { reformat: true });
-    expect(answers[0]?.response.mrets[0]?.state?.error).toMatch(/configured for 1\.0 EiB, but .* has only .* available/);
+    expect(answers[0]?.response.mrets[0]?.state?.error).toMatch(/not reformatted/);
+    expect(answers[0]?.response.mrets[1]?.state?.error).toMatch(/configured for 1\.0 EiB, but .* has only .* available/);
     expect((await poolList(system.client, { noQuery: true })).pools).toMatchObject([{ label: 'tank' }]);
   });
 

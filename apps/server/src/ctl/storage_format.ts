@@ -18,7 +18,7 @@ interface InstanceResult {
   readonly devices: readonly NvmeControllerResult[];
 }
 
-/** Formats the storage of this host's engines, each for itself: a failure of one is in its result only. */
+/** Formats the storage of this host's engines. Each has its own result; a reformat begins only if all pass their checks. */
 export function storageFormat(context: ServerContext, request: StorageFormatReq): Promise<StorageFormatResp> {
   return context.harness.changeStorage(() => formatAll(context, request));
 }
@@ -30,8 +30,36 @@ async function formatAll(context: ServerContext, request: StorageFormatReq): Pro
   if (request.replace && instances.every(({ storage }) => storage.formatNeed() === 'none')) {
     throw new Error('nothing to replace: the storage of all engines on this host is formatted');
   }
-  const results = await Promise.all(instances.map((instance) => formatInstance(context, instance, request)));
+  // Before anything is given up: a system whose format is refused goes on, with all its engines.
+  const refusals = await Promise.all(instances.map((instance) => refusalOf(context, instance, request)));
+  const isRefused = request.reformat && refusals.some((refusal) => refusal !== undefined);
+  const results = await Promise.all(
+    instances.map(async (instance, index): Promise<InstanceResult> => {
+      const refusal = refusals[index] ?? (isRefused ? KEPT : undefined);
+      return refusal ? { mount: mountResult(instance, refusal), devices: [] } : formatInstance(context, instance, request);
+    }),
+  );
   return { mrets: results.map((result) => result.mount), crets: results.flatMap((result) => result.devices) };
+}
+
+async function refusalOf(
+  { harness, log }: ServerContext,
+  { storage, index }: EngineInstance,
+  { reformat, replace }: StorageFormatReq,
+): Promise<ResponseState | undefined> {
+  try {
+    if (storage.formatNeed() === 'none' && !reformat) return failureOf(ResponseStatus.CTL_ERR_SCM, faultStorageAlreadyFormatted(storage.mount));
+    storage.checkDistinct(harness.instances.map((instance) => instance.storage));
+    await storage.checkFormattable(reformat || replace);
+    return undefined;
+  } catch (error) {
+    log.error(`Instance ${index}: format failed: ${errorMessage(error)}`);
+    return failureOf(ResponseStatus.CTL_ERR_SCM, error);
+  }
+}
+
+function mountResult({ storage, index }: EngineInstance, state: ResponseState): ScmMountResult {
+  return { mntpoint: storage.mount, state, instanceidx: index };
 }
 
 async function formatInstance(
@@ -40,21 +68,7 @@ async function formatInstance(
   { reformat, replace }: StorageFormatReq,
 ): Promise<InstanceResult> {
   const { storage } = instance;
-  const mount = (state: ResponseState): ScmMountResult => ({
-    mntpoint: storage.mount,
-    state,
-    instanceidx: instance.index,
-  });
   try {
-    if (storage.formatNeed() === 'none' && !reformat) {
-      const fault = faultStorageAlreadyFormatted(storage.mount);
-      return {
-        mount: mount(failure(ResponseStatus.CTL_ERR_SCM, fault.message, fault.resolution)),
-        devices: [],
-      };
-    }
-    // Before anything is given up: a system whose format is refused goes on.
-    await storage.checkFormattable(reformat || replace);
     await becomeFormattable(context, instance);
     const started = performance.now();
     context.log.info(`Instance ${instance.index}: starting format of SCM (${instance.config.scm.storageClass}:${storage.mount})`);
@@ -66,10 +80,10 @@ async function formatInstance(
     if (devices.every((device) => device.state?.status === ResponseStatus.CTL_SUCCESS)) {
       await instance.markStorageReady(replace);
     }
-    return { mount: mount(SUCCESS), devices };
+    return { mount: mountResult(instance, SUCCESS), devices };
   } catch (error) {
     context.log.error(`Instance ${instance.index}: format failed: ${errorMessage(error)}`);
-    return { mount: mount(failureOf(ResponseStatus.CTL_ERR_SCM, error)), devices: [] };
+    return { mount: mountResult(instance, failureOf(ResponseStatus.CTL_ERR_SCM, error)), devices: [] };
   }
 }
 
@@ -100,6 +114,7 @@ async function formatDevices(instance: EngineInstance): Promise<NvmeControllerRe
 }
 
 const SUCCESS: ResponseState = { status: ResponseStatus.CTL_SUCCESS, error: '', info: '' };
+const KEPT = failure(ResponseStatus.CTL_ERR_SCM, 'not reformatted, because another engine of this host cannot be', '');
 
 function failure(status: ResponseStatus, error: string, info: string): ResponseState {
   return { status, error, info };

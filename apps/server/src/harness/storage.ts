@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, readdirSync, realpathSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
@@ -113,11 +113,20 @@ export class EngineStorage {
     await this.checkRoom();
   }
 
+  /** Throws when one of its tiers' paths leads to the same disk or directory as another of `all`, the storage of this host's engines. */
+  checkDistinct(all: readonly EngineStorage[]): void {
+    const pathsOf = ({ mount, dataPaths }: EngineStorage): string[] => [mount, ...dataPaths].filter((path) => existsSync(path));
+    for (const path of pathsOf(this)) {
+      const twin = all.flatMap(pathsOf).find((other) => other !== path && identityOf(other) === identityOf(path));
+      if (twin !== undefined) throw notFormattable(path, `it is the same as ${twin}`, 'list each device once in the server config file');
+    }
+  }
+
   /** The fault to report when the data tier is in use but the metadata tier is blank: most likely its disk is not mounted. */
   async orphanedData(): Promise<Fault | undefined> {
-    const [marked] = await this.markedPaths();
+    const [marked = this.replacedData.find(({ isComplete }) => isComplete)?.path] = await this.markedPaths();
     if (marked === undefined || (await this.metadata.isMarked())) return undefined;
-    const remedy = 'mount its disk; if it is lost, format with --replace, or with --force for a new system';
+    const remedy = 'mount its disk; if it is lost, format with --replace, which loses the data that no other rank has, or with --force for a new ' + 'system, which destroys all data';
     return notFormattable(this.mount, `it has no metadata, but ${marked} holds an engine's data tier`, remedy);
   }
 
@@ -246,6 +255,11 @@ export async function folderCapacity(folder: string, configuredBytes: bigint): P
     totalBytes: configuredBytes === 0n || configuredBytes > size ? size : configuredBytes,
     freeBytes: fs.bavail * fs.bsize,
   };
+}
+
+function identityOf(path: string): string {
+  const found = statSync(path, { bigint: true });
+  return found.isBlockDevice() ? String(found.rdev) : `${found.dev}:${found.ino}`;
 }
 
 function isMountPoint(path: string): boolean {

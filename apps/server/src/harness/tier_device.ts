@@ -11,8 +11,10 @@ export class TierDevice {
     private readonly owner: DeviceOwner,
   ) {}
 
+  /** Whether it may hold data. One that this metadata tier has labeled, and that no pool has used, does not. */
   async isMarked(): Promise<boolean> {
-    return (await this.label()) !== undefined;
+    const label = await this.label();
+    return label !== undefined && (label.generation > 0 || !BlobStore.of(this.owner.storageDir, label.uuid).exists);
   }
 
   /** 0 when it cannot be opened. */

@@ -1,8 +1,8 @@
 import { constants, existsSync, lstatSync, statSync } from 'node:fs';
 import { access, lstat, mkdir, readFile, readdir, rm, statfs } from 'node:fs/promises';
-import { dirname, join } from 'node:path';
+import { basename, dirname, join } from 'node:path';
 
-import { isPoolDirectory } from '@daos/common';
+import { isPoolDirectory, isUuid } from '@daos/common';
 import { Fault } from '@daos/control';
 
 import { FORMER_NAME, hasFormerSuperblock, hasSuperblock } from './superblock.js';
@@ -80,7 +80,7 @@ export class TierDirectory {
     if (foreign.length === 0 || (await this.isMarked())) return;
     const more = foreign.length > NAMES_SHOWN_MAX ? ` and ${foreign.length - NAMES_SHOWN_MAX} more` : '';
     const names = foreign.slice(0, NAMES_SHOWN_MAX).map((name) => JSON.stringify(name));
-    const remedy = 'specify an empty or new directory in the server config file, or empty it first';
+    const remedy = 'specify an empty or new directory in the server config file, or move these files elsewhere';
     throw notFormattable(path, `it contains ${names.join(', ')}${more}`, remedy);
   }
 
@@ -125,7 +125,9 @@ export class TierDirectory {
     for (const name of (await readdir(path)).sort()) {
       if (name === 'lost+found' || name === KEPT_NAME || this.neighbors.some((other) => `${other}/`.startsWith(`${join(path, name)}/`)))
         continue;
-      const isOwn = kind.distinctive.test(name) || (isMarked && (kind.common.test(name) || (await isPoolDirectory(join(path, name)))));
+      const entry = join(path, name);
+      const isOwn =
+        kind.distinctive.test(name) || (isMarked ? kind.common.test(name) || (await isPoolDirectory(entry)) : await isFormatLeftover(entry));
       (isOwn ? found.own : found.foreign).push(name);
     }
     return found;
@@ -139,6 +141,16 @@ export function notFormattable(path: string, why: string, resolution: string): F
 export async function freeBytesAt(path: string): Promise<bigint> {
   const { bavail, bsize } = await statfs(path, { bigint: true });
   return bavail * bsize;
+}
+
+/** A format creates the blob stores before the superblock. A store with a pool has a subdirectory. */
+async function isFormatLeftover(path: string): Promise<boolean> {
+  if (basename(path) !== 'kdev' || !lstatSync(path).isDirectory()) return false;
+  for (const store of await readdir(path, { withFileTypes: true })) {
+    if (!store.isDirectory() || !isUuid(store.name)) return false;
+    if ((await readdir(join(path, store.name), { withFileTypes: true })).some((entry) => entry.isDirectory())) return false;
+  }
+  return true;
 }
 
 function isLink(path: string): boolean {

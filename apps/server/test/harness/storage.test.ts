@@ -77,3 +77,22 @@ it('tiers have to fit together only on one file system', async () => {
     .checkFormattable()
     .finally(() => rmSync(elsewhere, { recursive: true }));
 });
+
+it('the empty blob stores of an interrupted format do not block the next one, but those with pools do', async () => {
+  create(`scm/kdev/${OTHER_UUID}/block_device`);
+  await format(storageOf());
+  create(`scm/kdev/${OTHER_UUID}/${POOL}/vos-0.data`);
+  await expect(format(storageOf(), true)).rejects.toThrow(/it contains .*kdev/);
+});
+
+it('a plain format does not delete the data that an interrupted replacement has set aside', async () => {
+  create('data/device', `data/${POOL}/vos-0.data`);
+  await storageOf().formatScm(false, true);
+  await expect(format(storageOf())).rejects.toThrow(/daos_replaced holds/);
+});
+
+it('a directory that two engines have under different names is refused', () => {
+  mkdirSync(join(root, 'data'));
+  symlinkSync(join(root, 'data'), join(root, 'alias'));
+  expect(() => storageOf().checkDistinct([storageOf(), storageOf(join(root, 'alias'))])).toThrow(/it is the same as .*alias/);
+});

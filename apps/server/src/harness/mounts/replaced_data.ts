@@ -18,7 +18,7 @@ const SUCCESSOR = 'successor';
  * 3. `restoreFor` any other superblock moves them back, or `discard` deletes them.
  */
 export class ReplacedData {
-  private readonly path: string;
+  readonly path: string;
 
   constructor(private readonly tier: TierDirectory) {
     this.path = join(tier.path, KEPT_NAME);
@@ -60,7 +60,7 @@ export class ReplacedData {
     await rm(this.path, { recursive: true, force: true });
   }
 
-  private get isComplete(): boolean {
+  get isComplete(): boolean {
     return existsSync(join(this.path, DATA_TIER.mark));
   }
 
