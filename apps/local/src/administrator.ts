@@ -6,12 +6,14 @@ import { CONTAINER_PROPERTIES, isDaosError, retrying } from '@daos/common';
 import {
   ControlClient,
   FAULT_ROLLED_BACK,
+  deviceReplace,
   isFault,
   isUninitialized,
   loadControlConfig,
   poolCreate,
   poolList,
   poolResize,
+  smdQuery,
   storageFormat,
   systemQuery,
   tierBytesOfShare,
@@ -86,7 +88,7 @@ export class Administrator implements Disposable {
       let states: string;
       try {
         const { members, retiredRanks } = await systemQuery(this.client, { failOnUnavailable: true }, { timeoutMs: CALL_TIMEOUT_MS });
-        const awaited = retiredRanks.length > 0 ? members.length : count;
+        const awaited = retiredRanks.length > 0 ? Math.min(members.length, count) : count;
         if (members.filter((member) => member.state === 'joined').length >= awaited) return;
         states = members.map((member) => `rank ${member.rank} ${member.state}`).join(', ');
       } catch (error) {
@@ -97,6 +99,25 @@ export class Administrator implements Disposable {
       engines.check();
       if (Date.now() > deadline) throw new Error(`the engines did not join in time: ${states}`);
       await sleep(POLL_MS);
+    }
+  }
+
+  /**
+   * Warns of faulty devices. Without any working one the system cannot start, so nobody could run `dmg` to return them: they are returned
+   * here. Throws why one cannot serve.
+   */
+  async checkDevices(onStep?: (step: string) => void): Promise<void> {
+    const { answers } = await smdQuery(this.client, { about: 'devices' });
+    const used = answers
+      .flatMap(({ host, response }) => response.ranks.flatMap(({ devices }) => devices.map((device) => ({ ...device, host }))))
+      .filter(({ tgtIds }) => tgtIds.length > 0);
+    const faulty = used.filter(({ problem }) => problem !== undefined);
+    for (const { host, uuid, rank, problem } of faulty) {
+      onStep?.(`WARNING: device ${uuid} of rank ${rank} does not work: ${problem}`);
+      if (faulty.length < used.length) continue;
+      const [failed] = (await deviceReplace(this.client, uuid, uuid, { hosts: [host] })).errors.entries();
+      if (failed) throw new Error(`the data of rank ${rank} cannot be used: ${failed.text}`);
+      onStep?.(`device ${uuid} is back in service`);
     }
   }
 

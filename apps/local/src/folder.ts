@@ -104,6 +104,12 @@ export class SystemFolder {
   serverLog(index: number): string {
     return join(this.logDir, `daos_server${index === 0 ? '' : `.${index}`}.log`);
   }
+  engineLog(engine: number): string {
+    return join(this.logDir, `daos_engine.${engine}.log`);
+  }
+  engineStorage(engine: number): string {
+    return join(this.dir, 'storage', `engine${engine}`);
+  }
   get exists(): boolean {
     return existsSync(this.serverConfig(0));
   }
@@ -218,13 +224,13 @@ export class SystemFolder {
       ...(!restartsEngines && { disable_engine_auto_restart: true }),
       engines: plan.engines.map((engine, engineIndex) => {
         const number = index * plan.engines.length + engineIndex;
-        const storage = join(this.dir, 'storage', `engine${number}`);
+        const storage = this.engineStorage(number);
         return {
           targets: engine.targets,
           nr_xs_helpers: 0,
           fabric_iface: this.network.iface,
           fabric_iface_port: engine.fabricPort,
-          log_file: join(this.logDir, `daos_engine.${number}.log`),
+          log_file: this.engineLog(number),
           env_vars: Object.entries(engineEnv).map(([name, value]) => `${name}=${value}`),
           storage: [
             { class: 'file', scm_mount: join(storage, 'scm'), scm_size: sizes.scmGib },

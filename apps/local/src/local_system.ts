@@ -11,11 +11,12 @@ import { LocalAgent } from './clients/agent.js';
 import { installedProgram } from './clients/client_host.js';
 import { Supervisor } from './clients/supervisor.js';
 import { EngineWatch } from './engine_watch.js';
-import { SystemFolder, checkFolderOptions, type FolderOptions } from './folder.js';
+import { SystemFolder, checkFolderOptions, type FolderOptions, type ServerPlan } from './folder.js';
 import { FolderLock, type LockHandler } from './folder_lock.js';
 import { planServers, replanServers } from './plan.js';
 import { ManagedProcess, childPids } from './process.js';
 import { tierBytesFor, tierRatioOf } from './sizes.js';
+import { LocalStorage } from './storage/local_storage.js';
 
 const READY_TIMEOUT_MS = 180_000;
 /** More for each engine: they all start at once, and on a small machine one after another. */
@@ -32,6 +33,8 @@ export interface LocalSystemOptions extends FolderOptions {
   readonly size?: bigint | undefined;
   /** Instead of `size`: the bytes of files that the default pool holds at least. */
   readonly capacity?: bigint | undefined;
+  /** Starts without the engines whose storage is missing. Default: the start fails. */
+  readonly degraded?: boolean | undefined;
   readonly onRequest?: LockHandler;
   /** Told about every step, for progress lines. */
   readonly onStep?: (step: string) => void;
@@ -87,8 +90,16 @@ export class LocalSystem {
     this.lock = await FolderLock.take(socketDir, this.folder.dir, this.options.onRequest);
     try {
       await this.prepareCertificates();
-      const engineCount = await this.configure(socketDir);
-      await this.startServers(engineCount);
+      const plan = await this.plan();
+      const storage = new LocalStorage(this.folder, plan);
+      const { needsFormat } = storage;
+      const missing = needsFormat ? [] : storage.checkPresent(this.options.degraded === true);
+      for (const dir of missing) this.options.onStep?.(`WARNING: starting without the engine of ${dir}, whose storage is missing`);
+      if (needsFormat) await storage.beginFormat();
+      await this.configure(plan, socketDir);
+      await this.startServers(plan.flatMap(({ engines }) => engines).length - missing.length, needsFormat);
+      await storage.markInUse();
+      await this.whileRunning(this.servers, this.requireAdmin().checkDevices(this.options.onStep));
       await this.startAgent();
       await this.createDefaults();
     } catch (error) {
@@ -215,26 +226,26 @@ export class LocalSystem {
     this.options.onStep?.(`WARNING: the file system of ${logDir} is full, so errors may not be logged: free up space or enlarge it`);
   }
 
-  /** Returns the number of engines. */
-  private async configure(socketDir: string): Promise<number> {
+  private plan(): Promise<ServerPlan[]> {
     const { folder, options, ports } = this;
-    const plan = folder.exists
-      ? await replanServers(folder.readPlan(), options, folder.dir, ports, folder.isCopy)
-      : await planServers(options, ports);
+    return folder.exists ? replanServers(folder.readPlan(), options, folder.dir, ports, folder.isCopy) : planServers(options, ports);
+  }
+
+  private async configure(plan: readonly ServerPlan[], socketDir: string): Promise<void> {
+    const { folder, options } = this;
     await folder.writeConfigs(plan, socketDir, options.engineEnv, options.size, options.restartsEngines);
     this.serverCount = plan.length;
     this.admin = await Administrator.connect(folder.controlConfig);
     if (this.isCancelled) throw new Error('the start was cancelled');
-    return plan.reduce((sum, server) => sum + server.engines.length, 0);
   }
 
-  private async startServers(engineCount: number): Promise<void> {
+  private async startServers(engineCount: number, mayFormat: boolean): Promise<void> {
     const admin = this.requireAdmin();
     this.options.onStep?.(this.serverCount === 1 ? 'starting daos_server' : `starting ${this.serverCount} daos_server processes`);
     const engines = new EngineWatch(Array.from({ length: this.serverCount }, (_, index) => this.folder.serverLog(index)));
     for (let index = 0; index < this.serverCount; index++) this.startServer(index);
     const deadline = (): number => Date.now() + READY_TIMEOUT_MS + engineCount * READY_TIMEOUT_PER_ENGINE_MS;
-    if (await this.whileRunning(this.servers, admin.needsFormat(deadline(), engines))) {
+    if ((await this.whileRunning(this.servers, admin.needsFormat(deadline(), engines))) && mayFormat) {
       this.options.onStep?.('formatting storage');
       await this.whileRunning(this.servers, admin.format());
     }

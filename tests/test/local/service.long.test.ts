@@ -1,7 +1,7 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { X509Certificate } from 'node:crypto';
 import { once } from 'node:events';
-import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { chmodSync, existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { readFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -69,6 +69,43 @@ describe('daos_local', () => {
   ])('refuses %s with %j before it creates anything', async (args, env, message) => {
     expect(await local(args, env)).toMatchObject({ code: 1, stderr: expect.stringMatching(message) });
     expect(existsSync(join(cwd, '.daos'))).toBe(false);
+  });
+
+  it('repeats an interrupted format, but never formats storage that has gone missing', async () => {
+    const [storage, away] = [join(cwd, '.daos/storage'), join(cwd, 'away')];
+    const refused = async (args: string, message: RegExp) =>
+      expect(await local(args)).toMatchObject({ code: 1, stderr: expect.stringMatching(message) });
+    mkdirSync(join(storage, 'engine1/data/foreign'), { recursive: true });
+    await refused('start --engines 2 --targets 1', /formatting the storage failed/);
+    rmSync(join(storage, 'engine1/data/foreign'), { recursive: true });
+    await start('--size 200MB');
+    await stop();
+    expect(readFileSync(join(cwd, '.daos/storage_state'), 'utf8')).toBe('in use\n');
+
+    renameSync(storage, away);
+    const asEarlierRelease = () => rmSync(join(cwd, '.daos/storage_state'));
+    for (const prepare of [() => mkdirSync(storage), () => symlinkSync(join(cwd, 'nowhere'), storage), asEarlierRelease]) {
+      prepare();
+      await refused('start --degraded', /is missing from .*engine0, .*engine1; nothing was formatted/);
+      await shell(`rm -df ${storage}`);
+    }
+    renameSync(away, storage);
+    renameSync(join(storage, 'engine1'), away);
+    await refused('start', /is missing from \S*engine1; .* --degraded/);
+    renameSync(away, join(storage, 'engine1'));
+    await start('');
+    expect(output).not.toContain('formatting');
+  });
+
+  it('does not serve from a data directory that lacks data, and takes the right one back', async () => {
+    await start('--size 200MB --targets 1');
+    await shell('echo text > note; daos filesystem put note daos://tank/home/note');
+    await stop();
+    await shell('cd .daos/storage/engine0; mv data right; mkdir data; cp right/device data');
+    expect(await local('start')).toMatchObject({ code: 1, stderr: expect.stringContaining('Put back the disk with the current data') });
+    await shell('cd .daos/storage/engine0; rm -r data; mv right data');
+    await start('');
+    expect(await shell('daos filesystem cat daos://tank/home/note')).toBe('text\n');
   });
 
   it('prints a unit with its variables as options, and quotes them', async () => {

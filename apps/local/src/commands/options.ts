@@ -30,6 +30,7 @@ export interface StartFlags
     Pick<FolderOptions, 'dir' | 'targets' | 'engines' | 'servers' | 'port' | 'fabricPort' | 'provider' | 'listen'>,
     Omit<LocalGatewayOptions, 'host' | 'credentials' | 'signal'> {
   readonly size?: bigint;
+  readonly degraded?: boolean;
   readonly insecure?: boolean;
   readonly snapshots?: string;
   /** `HOST:PORT` */
@@ -68,6 +69,7 @@ export function startOptions(): Option[] {
     option('--port <port>', 'TCP port of the control plane; default: a free one').env(`${PREFIX}CONTROL_PORT`).argParser(unsigned),
     option('--fabric-port <port>', 'first TCP port of the engines; default: a free range').argParser(unsigned),
     providerOption(),
+    option('--degraded', 'start without the engines whose storage is missing'),
     option('--insecure', 'use no certificates: every account of the host can then administer the system'),
     option('--snapshots <schedule>', 'snapshots to keep of home and of each --bucket, such as hourly=24,daily=7; or off').argParser(
       checkSchedule,

@@ -20,6 +20,7 @@ Description=DAOS on one host
 Wants=network-online.target
 After=network-online.target
 RequiresMountsFor=${quoted(dir)}
+RequiresMountsFor=${quoted(`${dir}/storage`)}
 
 [Service]
 Type=exec
