@@ -43,7 +43,10 @@ export async function queryHealth(client: ControlClient, signal: AbortSignal): P
     return { system, ...combine(members, downReplicas, pools) };
   } catch (error) {
     const problem = isUninitialized(error)
-      ? { text: 'the servers wait for their storage to be formatted', command: 'dmg storage format' }
+      ? {
+          text: 'the servers wait for their storage to be formatted; if they have run before, mount their disks instead',
+          command: 'dmg storage format',
+        }
       : { text: `the management service does not respond: ${errorText(error)}`, command: 'systemctl status daos_server' };
     return { system, status: 'unreachable', problems: [problem], tolerance: {}, ranks: [], pools: [] };
   }

@@ -107,7 +107,7 @@ describe('dmg storage format', () => {
     expect(ran.calls).toEqual(['SystemQuery']);
     expect(ran.err).toBe(
       'ERROR: dmg: client: code = 509 description = "storage format invoked on a running system"\n' +
-        'ERROR: dmg: client: code = 509 resolution = "stop and erase the system, then retry the format operation"\n',
+        'ERROR: dmg: client: code = 509 resolution = "stop and erase the system, then retry the format operation; that destroys all its data"\n',
     );
     expect((await dmg(running, 'storage', 'format', '--force')).calls).toEqual(['StorageFormat']);
   });

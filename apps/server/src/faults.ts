@@ -133,7 +133,7 @@ export const faultReplacedRankEnabled = (rank: number, pools: readonly string[])
   serverFault(
     622,
     `rank ${rank} cannot be replaced while it is enabled in pools: ${pools.join(', ')}`,
-    `check that its disk is mounted; if that is lost, exclude it first with \`dmg pool exclude --ranks=${rank} POOL\`, then format with --replace again`,
+    `check that its disk is mounted; if that is lost, exclude it first with \`dmg pool exclude --ranks=${rank} POOL\`, then format with --replace again, which loses the data that no other rank has`,
   );
 
 export const faultAdminExcluded = (ranks: string) =>
@@ -158,16 +158,18 @@ export const faultMemberExists = (rank: number, uuid: string) =>
     code: 404,
     description: `joining host matches rank ${rank}, which has another UUID (${uuid})`,
     resolution:
-      'check that its disk is mounted; use the --replace option of `dmg storage format` when the rank lost its storage, otherwise check the host',
+      'check that its disk is mounted; use the --replace option of `dmg storage format` when the rank lost its storage, ' +
+      'which loses the data that no other rank has; otherwise check the host',
   });
 
 const RESTORE_DATABASE =
-  'stop daos_server and run `daos_server ms restore -p DIR` with a backup, or `daos_server ms recover --from-engines` without one';
+  'stop daos_server and run `daos_server ms restore -p DIR` with a backup, or `daos_server ms recover --from-engines` without one, ' +
+  'which loses the properties and attributes of the system';
 
 export const faultDatabaseLost = (directory: string) =>
   serverFault(600, `the storage holds pools, but the system database is missing from ${directory}`, RESTORE_DATABASE);
 
-const ACCEPT_ROLLBACK = 'run `dmg system accept-rollback`; with --dry-run, it shows what is kept';
+const ACCEPT_ROLLBACK = 'run `dmg system accept-rollback`; with --dry-run, it shows what is kept, and so which writes are lost';
 
 export const faultDatabaseRolledBack = () =>
   serverFault(FAULT_ROLLED_BACK, 'the system database has no quorum, because replicas have gone back in time', ACCEPT_ROLLBACK);
@@ -183,7 +185,7 @@ export const faultUnknownRankHasPools = (rank: number) =>
     600,
     `rank ${rank} holds pools, but is unknown to the system database, which is new or outdated`,
     'restore a newer database with `daos_server ms restore`, or admit the rank with `dmg check enable` and restart its daos_server; ' +
-      'to discard its pools, run `dmg storage format --force` for its host',
+      'to discard its pools, run `dmg storage format --force` for its host, which destroys the data of all engines there',
   );
 
 export const faultReplacedRankNotFound = (hint: string) =>

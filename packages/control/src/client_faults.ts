@@ -74,7 +74,7 @@ export function faultFormatRunningSystem(): Fault {
   return clientFault(
     ClientFault.FORMAT_RUNNING_SYSTEM,
     'storage format invoked on a running system',
-    'stop and erase the system, then retry the format operation',
+    'stop and erase the system, then retry the format operation; that destroys all its data',
   );
 }
 

@@ -191,7 +191,7 @@ export async function readRoots(container: Container, label: string): Promise<{ 
       'EIO',
       'dfs_mount',
       label,
-      'the container has no root object: its creation was interrupted; destroy it and create it again',
+      'the container has no root object: if its creation was interrupted, destroy it, which deletes all its objects, and create it again',
     );
   }
   return { superblock, root };

@@ -144,7 +144,11 @@ export const STORAGE_GROUP: CliGroup = {
           description: 'replace a faulty device with the one that is mounted in its place, and reintegrate its targets',
           options: [
             HOST,
-            { flags: '--old-uuid <uuid>', description: 'UUID of the faulty device', required: true },
+            {
+              flags: '--old-uuid <uuid>',
+              description: 'UUID of the faulty device; with a new device, the data that only this one holds is lost',
+              required: true,
+            },
             {
               flags: '--new-uuid <uuid>',
               description: 'UUID of the new device, from storage query list-devices; pass the old UUID to reuse the faulty device',

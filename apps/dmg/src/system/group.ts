@@ -76,7 +76,7 @@ export const SYSTEM_GROUP: CliGroup = {
     },
     {
       name: 'erase',
-      description: "erase the system's membership and pool records; storage must then be reformatted",
+      description: "erase the system's membership and pool records; storage must then be reformatted, which destroys all data",
       run: async (context) => (await import('./erase.js')).run(context),
     },
     {

@@ -100,7 +100,8 @@ function refuseLostStorage(members: readonly SystemMember[], storage: readonly S
   const ranks = lost.map(({ rank, faultDomain }) => `${rank} (${faultDomain})`).join(', ');
   throw new Error(
     `the storage of ${HostList.of(empty)} is empty, and no server has the storage of rank ${ranks}; nothing was formatted: ` +
-      'attach the original disk, or exclude the rank from its pools and run `dmg storage format --replace -l HOST`',
+      'attach the original disk, or exclude the rank from its pools and run `dmg storage format --replace -l HOST`, ' +
+      'which loses the data that no other rank has',
   );
 }
 

@@ -81,7 +81,7 @@ export function summaryText({ isDryRun, database, pools }: Outcome): string {
 
 const NEXT_STEPS = [
   'Their snapshots from before the oldest image are intact, unless ranks have left or joined since.',
-  'Restore each from a backup, or keep what it has:',
+  'Restore each from a backup, or keep what it has, without the writes that the images lack:',
   '  daos container set-prop POOL CONTAINER status:healthy',
   '  daos container check POOL CONTAINER',
   '  daos filesystem check POOL CONTAINER    # POSIX containers',

@@ -48,7 +48,8 @@ async function refusalOf(
   { reformat, replace }: StorageFormatReq,
 ): Promise<ResponseState | undefined> {
   try {
-    if (storage.formatNeed() === 'none' && !reformat) return failureOf(ResponseStatus.CTL_ERR_SCM, faultStorageAlreadyFormatted(storage.mount));
+    if (storage.formatNeed() === 'none' && !reformat)
+      return failureOf(ResponseStatus.CTL_ERR_SCM, faultStorageAlreadyFormatted(storage.mount));
     storage.checkDistinct(harness.instances.map((instance) => instance.storage));
     await storage.checkFormattable(reformat || replace);
     return undefined;

@@ -126,7 +126,9 @@ export class EngineStorage {
   async orphanedData(): Promise<Fault | undefined> {
     const [marked = this.replacedData.find(({ isComplete }) => isComplete)?.path] = await this.markedPaths();
     if (marked === undefined || (await this.metadata.isMarked())) return undefined;
-    const remedy = 'mount its disk; if it is lost, format with --replace, which loses the data that no other rank has, or with --force for a new ' + 'system, which destroys all data';
+    const remedy =
+      'mount its disk; if it is lost, format with --replace, which loses the data that no other rank has, or with --force for a new ' +
+      'system, which destroys all data';
     return notFormattable(this.mount, `it has no metadata, but ${marked} holds an engine's data tier`, remedy);
   }
 

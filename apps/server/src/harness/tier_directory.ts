@@ -127,7 +127,8 @@ export class TierDirectory {
         continue;
       const entry = join(path, name);
       const isOwn =
-        kind.distinctive.test(name) || (isMarked ? kind.common.test(name) || (await isPoolDirectory(entry)) : await isFormatLeftover(entry));
+        kind.distinctive.test(name) ||
+        (isMarked ? kind.common.test(name) || (await isPoolDirectory(entry)) : await isFormatLeftover(entry));
       (isOwn ? found.own : found.foreign).push(name);
     }
     return found;

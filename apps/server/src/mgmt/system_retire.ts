@@ -68,7 +68,9 @@ export function retireRanks(context: ServerContext, locks: PoolLocks): UnaryHand
 /** `asked`: the pools as they were when the command began. */
 function checkSystem({ members, pools }: SystemState, ranks: readonly number[], asked: readonly PoolRecord[]): void {
   if (members.every(({ rank }) => ranks.includes(rank))) {
-    throw new Error('the last ranks of a system cannot be retired: add a server first, or delete the system with `dmg system erase`');
+    throw new Error(
+      'the last ranks of a system cannot be retired: add a server first, or delete the system and all its data with `dmg system erase`',
+    );
   }
   for (const pool of pools.filter(({ state }) => state !== 'Destroying')) {
     const before = asked.find(({ uuid, state }) => uuid === pool.uuid && state === 'Ready');

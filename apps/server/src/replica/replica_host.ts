@@ -315,7 +315,7 @@ export class ReplicaHost {
       await this.stopReplica();
       log.error(
         `the system database in ${this.folder} has gone back in time: it does not vote, and is replaced once the other replicas have a ` +
-          'leader; if a majority was restored, run `dmg system accept-rollback`',
+          'leader; if a majority was restored, run `dmg system accept-rollback`, which gives up the changes that no copy has',
       );
     }
     if (!replies.some((reply) => reply.isLeader && reply.database === database)) return;

@@ -34,7 +34,9 @@ export function assessRollback(database: string, surveyed: readonly SurveyedRepl
 
   if (copies.some(canLead)) return report({ state: 'current' });
   if (addresses('absent') !== '') {
-    return waiting(`start daos_server on ${addresses('absent')}; if it is lost, run \`daos_server ms recover\` on the most recent replica`);
+    return waiting(
+      `start daos_server on ${addresses('absent')}; if it is lost, run \`daos_server ms recover\` on the most recent replica, which loses any later change`,
+    );
   }
   if (addresses('unverified') !== '') return waiting(`the copy on ${addresses('unverified')} is not verified yet`);
   const outdated = holders.find(({ copy }) => !copy);

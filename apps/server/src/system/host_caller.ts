@@ -74,7 +74,8 @@ export class HostCaller {
 }
 
 function withoutStorage({ rank, address }: Member): RankResult {
-  const msg = 'its server finds no storage of this rank: mount it, or if it is lost, run dmg storage format --replace';
+  const msg =
+    'its server finds no storage of this rank: mount it, or if it is lost, run dmg storage format --replace, which loses the data that no other rank has';
   return { rank, action: RANK_ACTIONS.StartRanks, errored: true, msg, state: 'errored', addr: address };
 }
 

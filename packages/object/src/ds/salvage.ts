@@ -6,7 +6,7 @@ import { layoutGroup, type ShardPlace } from '@daos/placement';
 import type { ObjHead } from '../rpc.js';
 import { PoolRules, type ObjectRules } from './ec/pool_rules.js';
 
-const REMEDY = 'reintegrate the excluded ranks, then set status:healthy';
+const REMEDY = 'reintegrate the excluded ranks, then set status:healthy, which gives up what is still missing';
 
 /**
  * Guards handles that were opened with force on an unclean container. They may use what has survived; a redundancy group that has

@@ -290,7 +290,7 @@ export class ObjTarget {
       throw new DaosError(
         'RF',
         `container ${head.container} may have lost data; its owner must mark it healthy (daos container set-prop POOL CONTAINER ` +
-          'status:healthy)',
+          'status:healthy), after which the lost objects read as absent',
       );
     }
   }

@@ -90,7 +90,10 @@ export async function deleteBucket({ exchange, identity, buckets, bucket }: Buck
   if (!(ofPool & PoolCapability.DEL_CONT) && !(policy.permissionsOf(identity) & Permission.DEL_CONT)) throw policy.denial(identity, 'd');
   const hasNamedObjects = (await container.names()[Symbol.asyncIterator]().next()).done !== true;
   if (hasNamedObjects || (await container.listSnapshots()).length > 0) {
-    throw new S3Error('BucketNotEmpty', 'The container has snapshots or named objects: destroy it with "daos container destroy".');
+    throw new S3Error(
+      'BucketNotEmpty',
+      'The container has snapshots or named objects: "daos container destroy" deletes it, and those too.',
+    );
   }
   // Other gateways have it open.
   await keyspace.whileEmpty(CLOSED_MS, () => buckets.pool.contDestroy(container.uuid, { force: true, timeoutMs: DESTROY_TIMEOUT_MS }));

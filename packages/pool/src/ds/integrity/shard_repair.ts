@@ -57,7 +57,7 @@ export async function dsPoolReplaceShard(xs: TargetXstream, pool: Uuid, spared: 
   } catch (cause) {
     if (!isUnreadable(cause)) throw cause;
     const why = `the corrupt shard of target ${xs.target} has the only copy of objects of the containers ${spared.join(', ')}`;
-    throw new DaosError('RF', `pool ${pool}: ${why}; destroy them, or accept the loss with status:healthy`, { cause });
+    throw new DaosError('RF', `pool ${pool}: ${why}; status:healthy gives up those objects`, { cause });
   }
 }
 
