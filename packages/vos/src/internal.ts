@@ -1,5 +1,6 @@
 // For the packages of this project only: not part of the public API.
 export { vosChanges, vosChangesBackfill, vosNeedsAggregation, vosTracksChanges, type VosChange } from './changes/changes.js';
+export { vosUndo } from './changes/undo.js';
 export { MINOR_MAX, MINOR_REPLAY } from './ilog/punch_mark.js';
 export { vosShardOverwrite } from './migrate/import.js';
 export { forgetDkey as vosDkeyDiscard } from './migrate/renew.js';

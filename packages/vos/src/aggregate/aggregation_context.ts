@@ -15,6 +15,8 @@ export const AggregateFlag = {
   FORCE_SCAN: 1,
   /** Merges extents also where little is gained. */
   FORCE_MERGE: 2,
+  /** Not in DAOS: the change log keeps the keys that this removes, because the range may be undone (`vosUndo`). */
+  KEEP_CHANGES: 4,
 } as const;
 
 /** What all parts of one aggregation or discard share. */

@@ -1,5 +1,6 @@
 import { DaosError, EPOCH_MAX, IodType, type Epoch, type EpochRange, type KeyFlavour, type UnitOid } from '@daos/common';
 
+import { LastWrites, newestValue } from '../changes/last_write.js';
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
@@ -40,7 +41,7 @@ const NOTHING: Left = { isBusy: false, first: undefined };
  * range and hold something newer begin with their first remaining update.
  */
 export class Discard {
-  private readonly work: AggregationContext;
+  readonly work: AggregationContext;
 
   constructor(
     private readonly container: Container,
@@ -101,6 +102,28 @@ export class Discard {
     } finally {
       release();
     }
+  }
+
+  /** One dkey of an object, or all. The object's own log and last write are left to `endObject`. */
+  async dkeysOf(object: Head, dkey: Head | undefined): Promise<void> {
+    await this.object(object, async (path) => {
+      const { isBusy } = await (dkey ? this.level(new Path(this.container.heads, dkey, path)) : this.children(path, object, EPOCH_MAX));
+      if (isBusy) throw new DaosError('INPROGRESS', 'a transaction is writing in the epochs that are being discarded');
+    });
+  }
+
+  /** For an object whose last write is in the range, once its dkeys are done. */
+  async endObject(object: Head): Promise<void> {
+    const { container, work } = this;
+    await this.object(object, async (path) => {
+      const head = path.current();
+      if (!(head instanceof ObjectHead) || !isIn(work.range, head.maxWrite)) return;
+      collapse(head.log, CollapseMode.DISCARD, work.range, NO_PUNCH, work.view);
+      // It is the modification time of a file.
+      head.maxWrite = new LastWrites().at(container.store, head, work.range.lo - 1n);
+      container.heads.modified(head);
+      if (head.log.count === 0) removeIfEmpty(container, path.keys);
+    });
   }
 
   private async object(head: Head | undefined, work: (path: Path) => Promise<unknown> = (path) => this.level(path)): Promise<void> {
@@ -197,7 +220,15 @@ export class Discard {
     this.work.pacer.beginKey();
     const isBusy = await (kind === IodType.SINGLE ? discardSingle(this.work, path) : discardArray(this.work, path));
     const now = path.current();
+    if (now instanceof AkeyHead && !isBusy) this.lowerMaxEpoch(now);
     return { isBusy, first: now instanceof AkeyHead ? this.firstValue(now, until) : undefined };
+  }
+
+  private lowerMaxEpoch(akey: AkeyHead): void {
+    const { range } = this.work;
+    if (range.lo === 0n || !isIn(range, akey.maxEpoch)) return;
+    akey.maxEpoch = newestValue(this.container.store, akey, range.lo - 1n);
+    this.container.heads.modified(akey);
   }
 
   private firstValue(head: AkeyHead, until: Epoch): Moment | undefined {

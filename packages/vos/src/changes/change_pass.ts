@@ -1,6 +1,6 @@
 import type { Epoch, EpochRange } from '@daos/common';
 
-import { isIn, type AggregationContext } from '../aggregate/aggregation_context.js';
+import { AggregateFlag, isIn, type AggregationContext } from '../aggregate/aggregation_context.js';
 import { EMPTY } from '../layout/bytes.js';
 import type { Head } from '../layout/head.js';
 import { ChangeRow } from '../layout/spaces.js';
@@ -126,10 +126,11 @@ export class ChangePass {
     const { container, range } = this.work;
     const heads = this.log.headsOf(changed);
     const isDone = !heads || (await visit(heads.object, heads.dkey, since));
-    if (changed.sortKey.length === 0) await this.forgetRemovedDkeys(changed);
+    const keepsChanges = (this.work.flags & AggregateFlag.KEEP_CHANGES) !== 0;
+    if (changed.sortKey.length === 0 && !keepsChanges) await this.forgetRemovedDkeys(changed);
     if (heads?.dkey && isDone) this.noteLaterCreation(heads.object, heads.dkey);
     const isThere = heads && [heads.object, heads.dkey].every((head) => !head || container.heads.current(head)?.no === head.no);
-    if (isThere || this.log.headsOf(changed)) return isDone ? 'done' : 'busy';
+    if (isThere || keepsChanges || this.log.headsOf(changed)) return isDone ? 'done' : 'busy';
     if (range.lo > 0n) container.store.umem.remove(this.log.rows.filedKey(range.lo, changed));
     return 'gone';
   }

@@ -52,7 +52,8 @@ function* epochsBelow(store: Store, object: ObjectHead, hi: Epoch): Generator<Ep
   }
 }
 
-function newestValue({ singles, extents }: Store, akey: AkeyHead, hi: Epoch): Epoch {
+/** The epoch of the last value of an akey up to `hi`. */
+export function newestValue({ singles, extents }: Store, akey: AkeyHead, hi: Epoch): Epoch {
   if (akey.maxEpoch <= hi) return akey.maxEpoch;
   if (akey.kind === IodType.SINGLE) {
     const [newest] = singles.versions(akey, 0n, hi);

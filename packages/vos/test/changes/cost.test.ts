@@ -1,3 +1,4 @@
+import { vosUndo } from '../../src/internal.js';
 import { Rig, AKEY, DKEY } from '../aggregate/rig.js';
 import { TestObject, bytes, unitOid } from '../fixture.js';
 import { changed } from './stored_changes.js';
@@ -47,13 +48,16 @@ describe.each(['objects', 'dkeys'])('among many %s', (kind) => {
       const listingFiled = await rowsRead(rig, list);
       const destruction = await rowsRead(rig, () => rig.aggregate(0, END));
       expect(statistics.singvs).toBe(2 * CHANGES);
-      return { listingPending, aggregation, listingFiled, destruction };
+      await write(END + 1n, CHANGES);
+      // Within an object, the search for its last write has a limit of its own.
+      const undo = kind === 'objects' ? await rowsRead(rig, () => vosUndo(rig.container, { lo: END + 1n, hi: END + 1n })) : 0;
+      return { listingPending, aggregation, listingFiled, destruction, undo };
     } finally {
       await rig.destroy();
     }
   }
 
-  it('listing and aggregating 100 changes, and destroying the snapshot before them, read as many rows at ten times the size', async () => {
+  it('listing, aggregating and undoing 100 changes, and destroying the snapshot before them, read as many rows at ten times the size', async () => {
     expect(await costs(5000)).toEqual(await costs(500));
   });
 });

@@ -5,12 +5,12 @@ import { seededRandom, type Random } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
 import { AggregateFlag, DtxHandle, LayoutVersion, vosPoolUpgradeLayout, type DtxId, type VosContainer } from '../../src/index.js';
-import { vosChangesBackfill, vosTracksChanges } from '../../src/internal.js';
+import { vosChangesBackfill, vosTracksChanges, vosUndo } from '../../src/internal.js';
 import { superblockRead, superblockWrite } from '../../src/shard/superblock.js';
 import { Rig } from '../aggregate/rig.js';
 import { HASHED, TestPool, array, bytes, single, unitOid } from '../fixture.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
-import { changeRowCount, storedEpochs, unlogged } from './stored_changes.js';
+import { changeRowCount, changed, storedEpochs, unlogged } from './stored_changes.js';
 
 const ROUNDS = 12;
 /** Eight of these steps share a pending row. */
@@ -42,10 +42,10 @@ class Twins {
   }
 
   /** Each interval up to an epoch, or as much of that as some slices get done. */
-  async aggregate(upper = this.now, slices = Infinity): Promise<void> {
+  async aggregate(upper = this.now, slices = Infinity, kept = 0): Promise<void> {
     let [lo, ms] = [0n, 0];
     const options = { now: () => (ms += 0.4), yield: () => (slices-- > 0 ? 'tight' : 'stop') } as const;
-    const flags = vosTracksChanges(this.rig.container) ? 0 : AggregateFlag.FORCE_SCAN;
+    const flags = vosTracksChanges(this.rig.container) ? kept : AggregateFlag.FORCE_SCAN;
     this.aggregated = upper;
     try {
       for (const hi of [...this.snapshots.filter((epoch) => epoch < upper), upper]) {
@@ -57,10 +57,38 @@ class Twins {
     }
   }
 
-  async decide(): Promise<void> {
+  /** Modifies only the aggregated container, and undoes that after an interruption. */
+  async abortedRewrite(): Promise<void> {
+    const { random, rig } = this;
+    const { container } = rig;
+    await this.decide();
+    await this.aggregate();
+    const stable = this.now;
+    if (!this.snapshots.includes(stable)) this.snapshots.push(stable);
+    const state = async (): Promise<unknown> => [storedEpochs(container), await container.countUsage()];
+    const before = await state();
+    for (let n = 0; n < 20; n++) await this.modify((this.now += STEP), [rig]);
+    if (random.below(2) === 0) await this.decide([rig]);
+    await this.aggregate(stable + BigInt(2 + random.below(18)) * STEP, Infinity, AggregateFlag.KEEP_CHANGES);
+    const range = { lo: stable + 1n, hi: this.now };
+    let [slices, ms] = [random.below(40), 0];
+    const options = { now: () => (ms += 0.4), yield: () => (slices-- > 0 ? 'tight' : 'stop') } as const;
+    await vosUndo(container, range, options).catch((error: unknown) => expect(error).toMatchObject({ der: 'OP_CANCELED' }));
+    await vosUndo(container, range);
+    await this.decide([rig]);
+    expect(await state()).toEqual(before);
+    expect(changed(container, stable, this.now)).toEqual([]);
+    for (const n of [0, 1, 2]) {
+      expect(container.queryKey({ oid: unitOid(n), flavours: HASHED, epoch: this.now, flags: 0 }).maxWrite).toBeLessThanOrEqual(stable);
+    }
+    await this.round();
+    await vosUndo(container, range);
+  }
+
+  async decide(rigs = [this.rig, this.whole]): Promise<void> {
     for (const id of this.open.splice(0)) {
       const commits = this.random.below(2) === 0;
-      for (const { container } of [this.rig, this.whole]) await (commits ? container.dtxCommit([id]) : container.dtxAbort(id));
+      for (const { container } of rigs) await (commits ? container.dtxCommit([id]) : container.dtxAbort(id));
     }
   }
 
@@ -71,7 +99,7 @@ class Twins {
     for (const epoch of [...snapshots, this.aggregated, this.now]) expect(await rig.see(epoch)).toBe(await whole.see(epoch));
   }
 
-  private async modify(epoch: Epoch): Promise<void> {
+  private async modify(epoch: Epoch, [first, second]: [Rig, Rig?] = [this.whole, this.rig]): Promise<void> {
     const { random } = this;
     const roll = random.below(20);
     const object = { oid: unitOid(random.below(3)), flavours: HASHED, epoch, flags: 0 };
@@ -84,12 +112,12 @@ class Twins {
       return container.update(update, roll < 7 ? new DtxHandle({ id, epoch, modificationCount: 1 }) : undefined);
     };
     try {
-      await apply(this.whole.container);
+      await apply(first.container);
     } catch (error) {
       if (isDaosError(error, 'INPROGRESS', 'TX_RESTART')) return;
       throw error;
     }
-    await apply(this.rig.container);
+    if (second) await apply(second.container);
     if (roll >= 4 && roll < 7) this.open.push(id);
   }
 }
@@ -140,4 +168,18 @@ describe.each(['new', 'upgraded'])('the change log of a shard that is %s', (kind
       await test.destroy();
     }
   });
+});
+
+it.each(seedsOf('changes/undo', 3, VOS_VARIABLES))('an undo leaves no trace, and a late repetition changes nothing: DAOS_SEED=%d', async (seed) => {
+  const test = await TestPool.create({ nvmeBytes: 0 });
+  try {
+    const twins = new Twins(await Rig.in(test), await Rig.in(test), seededRandom(seed));
+    await twins.round();
+    for (let round = 0; round < 4; round++) {
+      await twins.abortedRewrite();
+      await twins.check();
+    }
+  } finally {
+    await test.destroy();
+  }
 });
