@@ -22,6 +22,7 @@ class Fixture {
   readonly events: RebuildEvent[] = [];
   isDone = true;
   isClean = true;
+  isHeld = false;
   status = 0;
   cleaningStatus = 0;
   leader = this.leaderOf(1n);
@@ -62,6 +63,7 @@ class Fixture {
       clock: this.clock,
       term,
       slots: new RunSlots(),
+      isHeld: () => this.isHeld,
       tell: (event) => void this.events.push(event),
       pool: poolOf(this),
       engines: {
@@ -123,6 +125,22 @@ describe('the leader of rebuild', () => {
     expect(pool.leader.state).toMatchObject({ state: 'done', version: 2, errorStatus: 0, ...TOTAL });
     expect(pool.record).toMatchObject({ isUnclean: false, last: { version: 2, ...TOTAL } });
     expect(pool.events.map(({ kind }) => kind)).toEqual(['started', 'finished']);
+  });
+
+  it('stops copying for a hold, deletes the partial copies, and starts over afterwards', async () => {
+    pool.isDone = false;
+    pool.change(MapOp.EXCLUDE, [3], 0);
+    await pool.pass(1000);
+    pool.calls.length = 0;
+    pool.isHeld = pool.isDone = true;
+    pool.leader.holdChanged();
+    expect(pool.leader.mayBeCopying).toBe(true);
+    await pool.pass(20_000);
+    expect([pool.leader.mayBeCopying, pool.calls]).toEqual([false, ['prepare FAIL_RECLAIM 2', 'start FAIL_RECLAIM 2']]);
+    pool.isHeld = false;
+    pool.leader.holdChanged();
+    await pool.pass(1000);
+    expect(pool.stateOf(3)).toBe(DOWNOUT);
   });
 
   it('makes one of changes that follow each other, and begins anew for one that comes later', async () => {

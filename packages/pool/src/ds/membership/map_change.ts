@@ -40,6 +40,7 @@ export async function poolChangeTargets(service: PoolService, op: OpId, change: 
   if (change.op !== MapOp.REINT) return write();
   return service.reintegrationLock.write(async () => {
     await prepareReturning(service, change);
+    await service.targetsPrepared(namedTargets(service.map, change));
     return write();
   });
 }

@@ -15,6 +15,11 @@ export interface PoolRebuild {
    * DER_NO_PERM when another change waits behind it.
    */
   stop(options: { readonly force: boolean }): Promise<void>;
+  /**
+   * Runs `work`, which changes what was stored in the past, while no engine copies data. A rebuild that was copying starts over afterwards.
+   * DER_CANCELED.
+   */
+  withoutCopying?(work: () => Promise<void>, signal: AbortSignal): Promise<void>;
   /** The containers of which the failed targets hold no object that their reintegration would lose. */
   audit(targets: readonly Required<RankTargets>[], containers: readonly ContainerAudit[]): Promise<Uuid[]>;
   /** Empties what targets hold of the pool, before they are taken into it: their data are copied anew. */

@@ -79,6 +79,8 @@ export interface PoolServiceExtension {
   containerStates?(tx: RdbTx): ContainerState[];
   /** Excluded targets are about to be reintegrated, and still hold what they held when they left. */
   targetsReturning?(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void>;
+  /** The last step before the map reintegrates them, under `reintegrationLock`. They hold only what they will keep. */
+  targetsPrepared?(targets: readonly PoolTarget[]): Promise<void>;
   /** A rollback has been accepted, and has left the `torn` containers without a consistent state. */
   restored?(torn: readonly Uuid[]): Promise<void>;
   /** What the pool or the system lets happen by itself has changed. */
@@ -187,6 +189,10 @@ export class PoolService implements RsvcLeader {
 
   async targetsReturning(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void> {
     for (const extension of this.extensions) await extension.targetsReturning?.(targets, audit);
+  }
+
+  async targetsPrepared(targets: readonly PoolTarget[]): Promise<void> {
+    for (const extension of this.extensions) await extension.targetsPrepared?.(targets);
   }
 
   async restored(torn: readonly Uuid[]): Promise<void> {

@@ -1,4 +1,4 @@
-import { ComponentStatus, isDaosError, retrying, type Epoch, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, isDaosError, pause, retrying, type Epoch, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas, type Xstream } from '@daos/engine';
 import { getLogger, systemClock } from '@daos/gurt';
 import {
@@ -24,6 +24,7 @@ import { RunSlots } from './run_slots.js';
 import type { RebuildEvent } from './types.js';
 
 const POLICY_RETRY_MS = 3000;
+const HOLD_POLL_MS = 50;
 const log = getLogger('rebuild');
 
 /** Has every pool whose service this engine leads rebuilt when its members change. Call it in a module's `startSystem`. */
@@ -40,6 +41,7 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
   private starting: Promise<void> | undefined;
   private hideMetrics: (() => void) | undefined;
   private over = new AbortController();
+  private holds = 0;
 
   constructor(
     private readonly xs: Xstream,
@@ -68,6 +70,7 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
       clock: systemClock,
       term: BigInt(service.leaderTerm),
       slots,
+      isHeld: () => this.holds > 0,
       tell: (event) => tell(xs, service.uuid, event),
     });
     this.leader = leader;
@@ -109,6 +112,21 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
 
   async stop(options: { readonly force: boolean }): Promise<void> {
     await this.leader?.stopByHand(options);
+  }
+
+  async withoutCopying(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
+    this.holds++;
+    try {
+      this.leader?.holdChanged();
+      while (this.leader?.mayBeCopying !== false) {
+        await pause(HOLD_POLL_MS, signal);
+        if (signal.aborted) throw new DaosError('CANCELED', `the rebuild of pool ${this.service.uuid} has not stopped yet`);
+      }
+      await work();
+    } finally {
+      this.holds--;
+      this.leader?.holdChanged();
+    }
   }
 
   async audit(

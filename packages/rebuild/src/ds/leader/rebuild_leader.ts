@@ -36,6 +36,8 @@ export interface RebuildLeaderOptions {
   /** Shared by all pools that the engine leads. */
   readonly slots: RunSlots;
   readonly tell: (event: RebuildEvent) => void;
+  /** While this is true, no data is copied; see `holdChanged`. */
+  readonly isHeld?: () => boolean;
 }
 
 interface Current {
@@ -77,6 +79,8 @@ export class RebuildLeader {
    * have is old, and what was deleted meanwhile would rise again.
    */
   private isSuperseded = false;
+  /** Engines go on with a run that has failed or lost its leader, until they are ready for the next one. */
+  private mayEnginesCopy = true;
   private lastError: DaosError | undefined;
   private wake: (() => void) | undefined;
   private working: Promise<void> | undefined;
@@ -89,6 +93,7 @@ export class RebuildLeader {
   async start(delayMs: number | undefined): Promise<void> {
     const { pool } = this.options;
     this.record = await pool.load();
+    this.mayEnginesCopy = this.record.isUnclean;
     // nobody knows which maps there were since data began to move
     this.wasMoving = this.isSuperseded = movingTargets(pool.map).length > 0;
     if (this.wasMoving) this.agenda.request(this.isStopped ? undefined : delayMs);
@@ -112,6 +117,17 @@ export class RebuildLeader {
     this.wasMoving = isMoving;
     if (!isMoving) this.agenda.clear();
     this.wake?.();
+  }
+
+  /** A hold ends the run that copies. Its partial copies are deleted, and it starts over after the hold. */
+  holdChanged(): void {
+    const { current } = this;
+    if (this.options.isHeld?.() && current?.run.op === RebuildOp.REBUILD && !current.isEnding) current.ended.abort();
+    this.wake?.();
+  }
+
+  get mayBeCopying(): boolean {
+    return this.mayEnginesCopy || this.current?.run.op === RebuildOp.REBUILD;
   }
 
   /** Data are to be moved after a delay, together with whatever else is; undefined: with the next that is. */
@@ -201,12 +217,13 @@ export class RebuildLeader {
       const isDue = !this.isHalted && this.cleanAtMs <= options.clock.monotonicMs();
       return isDue ? cleaningOp(options.pool.map) : undefined;
     }
-    return agenda.isDue ? RebuildOp.REBUILD : undefined;
+    return agenda.isDue && !options.isHeld?.() ? RebuildOp.REBUILD : undefined;
   }
 
   private async sleep(): Promise<void> {
     const { clock } = this.options;
-    const atMs = this.record.isUnclean ? (this.isHalted ? undefined : this.cleanAtMs) : this.agenda.dueMs;
+    const moveAtMs = this.options.isHeld?.() ? undefined : this.agenda.dueMs;
+    const atMs = this.record.isUnclean ? (this.isHalted ? undefined : this.cleanAtMs) : moveAtMs;
     const woken = new AbortController();
     this.wake = () => woken.abort();
     if (atMs === undefined) await new Promise<void>((resolve) => woken.signal.addEventListener('abort', () => resolve(), { once: true }));
@@ -254,7 +271,11 @@ export class RebuildLeader {
     }
     assert(!this.record.isUnclean, 'the partial copies of an earlier run are deleted before copying starts');
     if (this.failedVersion !== version) tell({ kind: 'started', version });
-    await conductRun({ ...this.params(current), onReady: () => this.save({ isUnclean: true }) });
+    const onReady = async (): Promise<void> => {
+      await this.save({ isUnclean: true });
+      this.mayEnginesCopy = true;
+    };
+    await conductRun({ ...this.params(current), onReady });
     assert(this.record.isUnclean, 'the obligation to delete partial copies is stored before any is made');
     await this.changeMap(current, { op: MapOp.FINISH_REBUILD, version, targets });
     this.retryMs = RETRY_MS;
@@ -265,7 +286,7 @@ export class RebuildLeader {
 
   private async clean(current: Current): Promise<void> {
     const params = this.params(current);
-    await conductRun(params);
+    await conductRun({ ...params, onReady: async () => void (this.mayEnginesCopy = false) });
     await endRun(params);
     await this.save({ isUnclean: false });
     this.cleanFailures = 0;
