@@ -483,6 +483,33 @@ export const CONT_REWRITE_END = defineServiceRpc({
   request: { ...opened, name: f.nullable(f.str) },
   reply: {},
 });
+/** Not in DAOS: see `ContUndos.abort`. */
+export const CONT_REWRITE_ABORT = defineServiceRpc({
+  ...cont,
+  name: 'CONT_REWRITE_ABORT',
+  index: 150,
+  callers: 'anyone',
+  request: { ...opened, stable: f.u64, force: f.bool },
+  reply: { stable: f.u64, isPending: f.bool, failure: f.nullable(f.str) },
+});
+/** Server to server: the targets finish their writes and stop aggregating the container. */
+export const CONT_TGT_QUIESCE = defineRpc({
+  ...cont,
+  name: 'CONT_TGT_QUIESCE',
+  index: 151,
+  callers: 'servers',
+  request: { pool: f.uuid, container: f.uuid, targets: f.array(f.u32) },
+  reply: {},
+});
+/** Server to server: a target discards the epochs of an aborted rewrite. It is repeated until `isDone`. */
+export const CONT_TGT_DISCARD = defineRpc({
+  ...cont,
+  name: 'CONT_TGT_DISCARD',
+  index: 152,
+  callers: 'servers',
+  request: { pool: f.uuid, container: f.uuid, target: f.u32, lo: f.u64, hi: f.u64 },
+  reply: { isDone: f.bool },
+});
 export const CONT_REWRITE_FETCH = defineServiceRpc({
   ...cont,
   name: 'CONT_REWRITE_FETCH',

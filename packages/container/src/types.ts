@@ -91,3 +91,12 @@ export interface ContGeneration {
 
 /** What a rewrite does about other handles that may write. KEEP: they stay open, and their writes fail. EVICT also closes another's owner. */
 export const OtherWriters = { refuse: 0, evict: 1, keep: 2 } as const;
+
+/** How far the undo of an aborted rewrite is. */
+export interface UndoStatus {
+  /** The rewrite's snapshot; 0 if the request has found none. */
+  readonly stable: Epoch;
+  readonly isPending: boolean;
+  /** What it is waiting for. */
+  readonly failure?: string | undefined;
+}

@@ -6,6 +6,7 @@ export {
   dcContAggregate,
   dcContAllocFileOids,
   dcContAllocOids,
+  dcContAbortRewrite,
   dcContBeginRewrite,
   dcContCreateSnapshot,
   dcContDeleteAcl,

@@ -10,6 +10,7 @@ import {
   CONT_OID_ALLOC,
   CONT_PROP_SET,
   CONT_QUERY,
+  CONT_REWRITE_ABORT,
   CONT_REWRITE_BEGIN,
   CONT_REWRITE_END,
   CONT_SNAP_CREATE,
@@ -20,7 +21,7 @@ import {
   CONT_SPACE_QUERY,
   CONT_USAGE_QUERY,
 } from '../rpc.js';
-import { OtherWriters, type ContInfo, type ContSnapshot, type ContUsage } from '../types.js';
+import { OtherWriters, type ContInfo, type ContSnapshot, type ContUsage, type UndoStatus } from '../types.js';
 import type { DcCont } from './container.js';
 import { contCall } from './reconnect.js';
 import { NO_TOTALS, orEarlier } from '../fallback.js';
@@ -122,6 +123,11 @@ export function dcContBeginRewrite(
 ): Promise<{ stable: Epoch; isResumed: boolean }> {
   const beginning = contCall(cont, CONT_REWRITE_BEGIN, { name, writers: OtherWriters[writers] }, {});
   return beginning.catch(needsUpgrade('rollbacks and incremental restores'));
+}
+
+/** See CONT_REWRITE_ABORT. */
+export function dcContAbortRewrite(cont: DcCont, stable: Epoch, force: boolean): Promise<UndoStatus> {
+  return contCall(cont, CONT_REWRITE_ABORT, { stable, force }, {});
 }
 
 /** See CONT_REWRITE_END. */

@@ -6,6 +6,7 @@ import {
   uuidFromBytes,
   uuidToBytes,
   type Epoch,
+  type EpochRange,
   type PoolMap,
   type PoolTarget,
   type Uuid,
@@ -54,6 +55,7 @@ import { RewriteGate } from './snapshot/rewrite_gate.js';
 import { missedSnapshot } from './snapshot/schedule_plan.js';
 import { SnapshotScheduler } from './snapshot/scheduler.js';
 import { ToleranceReports, contExceedsTolerance, contTolerance, type ReportedTolerance } from './tolerance.js';
+import { ContUndos } from './undo/cont_undos.js';
 
 const log = getLogger('cont');
 /** Handles that one transaction removes. */
@@ -89,6 +91,12 @@ export interface ContServiceHost {
   snapshotTaken(ranks: readonly number[], pool: Uuid, container: Uuid, epoch: Epoch): Promise<void>;
   /** Makes the targets of the ranks query the container's `Rewrite` before their next request. Throws the first failure. */
   rewriteChanging(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void>;
+  /** DER_UNREG if one of the ranks is older than 0.7.0, and lacks the next two. */
+  checkCanDiscard(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void>;
+  /** See CONT_TGT_QUIESCE. Afterwards this engine's clock is ahead of the target's writes. */
+  quiesce(target: PoolTarget, pool: Uuid, container: Uuid): Promise<void>;
+  /** See CONT_TGT_DISCARD. */
+  discard(target: PoolTarget, pool: Uuid, container: Uuid, range: EpochRange): Promise<boolean>;
   /** Tells whether the container may have lost data; ranks that cannot be reached learn it with the next open. */
   statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void>;
   /** Tells the targets of the ranks; those that cannot be reached find out when the container is written to again. */
@@ -110,6 +118,7 @@ export class ContService implements PoolServiceExtension {
   readonly quotas = new ContQuotas(this);
   readonly scheduler = new SnapshotScheduler(this);
   readonly rewriteGate = new RewriteGate(this);
+  readonly undos = new ContUndos(this);
   private readonly recovery = new ContRecovery(this);
   private readonly tolerances = new ToleranceReports();
 
@@ -133,6 +142,7 @@ export class ContService implements PoolServiceExtension {
     this.recovery.start();
     this.quotas.start();
     this.scheduler.start();
+    this.undos.start();
   }
 
   ranksReturned(): void {
@@ -151,6 +161,10 @@ export class ContService implements PoolServiceExtension {
     const ranks = [...new Set(targets.map(({ rank }) => rank))];
     const rewritten = await this.pool.read((tx) => this.living(tx).filter((uuid) => rewriteOf(tx, uuid) ?? generationOf(tx, uuid) > 0n));
     for (const uuid of rewritten) await this.host.rewriteChanging(ranks, this.pool.uuid, uuid);
+  }
+
+  targetsPrepared(targets: readonly PoolTarget[]): Promise<void> {
+    return this.undos.catchUp(targets);
   }
 
   private startRedundancyCheck(): void {
@@ -276,6 +290,7 @@ export class ContService implements PoolServiceExtension {
     this.recovery.stop();
     this.quotas.stop();
     this.scheduler.stop();
+    this.undos.stop();
   }
 
   async closePoolHandles(tx: RdbTx, handles: ReadonlySet<Uuid>): Promise<void> {

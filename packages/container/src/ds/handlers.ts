@@ -23,6 +23,7 @@ import {
   CONT_PROP_SET,
   CONT_PROP_SET_BYLABEL,
   CONT_QUERY,
+  CONT_REWRITE_ABORT,
   CONT_REWRITE_BEGIN,
   CONT_REWRITE_END,
   CONT_SNAP_CREATE,
@@ -220,6 +221,7 @@ function serveSnapshots(system: PoolSystem, of: FindContService): void {
     return { body: {} };
   });
   servePoolRpc(system, CONT_REWRITE_BEGIN, async (context) => ({ body: await contBeginRewrite(of(context), ref(context), context.body) }));
+  servePoolRpc(system, CONT_REWRITE_ABORT, async (context) => ({ body: await of(context).undos.abort(ref(context), context.body) }));
   servePoolRpc(system, CONT_REWRITE_END, async (context) => {
     await contEndRewrite(of(context), context.request, ref(context), context.body.name);
     return { body: {} };

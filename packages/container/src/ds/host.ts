@@ -1,12 +1,24 @@
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
-import { DaosError, Retry, pause, type Epoch, type RetryClock, type Uuid } from '@daos/common';
+import {
+  DaosError,
+  Retry,
+  isDaosError,
+  pause,
+  type Epoch,
+  type EpochRange,
+  type PoolTarget,
+  type RetryClock,
+  type Uuid,
+} from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 import type { PoolSystem } from '@daos/pool/ds';
 
 import {
   CONT_TGT_CLOSE,
   CONT_TGT_DESTROY,
+  CONT_TGT_DISCARD,
   CONT_TGT_OPEN,
+  CONT_TGT_QUIESCE,
   CONT_TGT_REWRITE,
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
@@ -60,6 +72,18 @@ export class ContRanks implements ContServiceHost {
 
   async rewriteChanging(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void> {
     await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_REWRITE, { pool, container }));
+  }
+
+  async checkCanDiscard(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void> {
+    await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_QUIESCE, { pool, container, targets: [] }));
+  }
+
+  async quiesce({ rank, index }: PoolTarget, pool: Uuid, container: Uuid): Promise<void> {
+    await this.one(rank, CONT_TGT_QUIESCE, { pool, container, targets: [index] }).catch(undoFailure(rank));
+  }
+
+  async discard({ rank, index: target }: PoolTarget, pool: Uuid, container: Uuid, range: EpochRange): Promise<boolean> {
+    return (await this.one(rank, CONT_TGT_DISCARD, { pool, container, target, ...range }).catch(undoFailure(rank))).isDone;
   }
 
   async statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void> {
@@ -147,6 +171,13 @@ export class ContRanks implements ContServiceHost {
   private async one<Req, Rep>(rank: number, rpc: RpcDef<Req, Rep>, input: Req): Promise<Rep> {
     return (await this.system.caller.call({ rank, tag: TAG_SYSTEM }, rpc, input, { timeoutMs: RANK_TIMEOUT_MS })).output;
   }
+}
+
+function undoFailure(rank: number): (error: unknown) => never {
+  return (error) => {
+    if (!isDaosError(error, 'UNREG')) throw named(rank, error);
+    throw new DaosError('NOTSUPPORTED', `rank ${rank} has to discard an aborted rollback or restore: upgrade its server to 0.7.0`);
+  };
 }
 
 function named(rank: number, reason: unknown): unknown {

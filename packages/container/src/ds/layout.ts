@@ -40,6 +40,9 @@ export const ContKey = {
   /** See `generationOf` and `restoredAt`. */
   GENERATION: rdbStringKey('generation_v1'),
   RESTORED: rdbStringKey('restored_v1'),
+  /** See `saveAttributes` and `MissedUndo`. */
+  UNDO_ATTRS: rdbStringKey('undo_attrs_v1'),
+  UNDO_MISSED: rdbStringKey('undo_missed_v1'),
   /** HLC value of the last change of `snap_schedule`. */
   SCHEDULE_SET: rdbStringKey('snap_schedule_set'),
 } as const;

@@ -21,6 +21,7 @@ import { TargetQuotas } from './quota/target_quotas.js';
 import type { ContHealth } from './redundancy.js';
 import { startScrub, type FindSoundBytes, type TargetScrub } from './scrub/target_scrub.js';
 import { ContTargetOp, type ContSnapshotTaken, type ContStatusChange, type ContUuids } from './target_op.js';
+import { TargetUndos, type DiscardRequest } from './undo/target_undos.js';
 
 export interface HandleUuids {
   readonly pool: Uuid;
@@ -49,6 +50,7 @@ interface Background {
 /** Containers that are open on one target, and the handles that were granted there. */
 export class ContTarget {
   readonly quotas: TargetQuotas;
+  readonly undos: TargetUndos;
   private readonly handles = new Map<Uuid, TargetHandle>();
   /** By pool and container UUID. */
   private readonly containers = new Map<string, OpenContainer>();
@@ -69,6 +71,7 @@ export class ContTarget {
     private readonly background: Background,
   ) {
     this.quotas = new TargetQuotas(xs, (pool, container, work) => this.withShard(pool, container, work), background.aggregation);
+    this.undos = new TargetUndos(xs, (pool, container, work) => this.withShard(pool, container, work));
     background.aggregation.onHistory((pool, container, history) => this.containers.get(`${pool}/${container}`)?.epochs.update(history));
   }
 
@@ -225,6 +228,13 @@ export class ContTarget {
     this.rewriteHooks?.rewriteChanging();
   }
 
+  /** For an aborted rewrite, which admits no further write or pass. */
+  async quiesce(uuids: ContUuids): Promise<void> {
+    this.rewriteChanging(uuids);
+    await this.background.aggregation.interrupt(uuids.pool, uuids.container);
+    await this.settleWrites();
+  }
+
   statusChanged({ pool, container, isUnclean }: ContStatusChange): void {
     this.containers.get(`${pool}/${container}`)?.health.notified(isUnclean);
   }
@@ -248,6 +258,7 @@ export class ContTarget {
     try {
       await this.children.settled(pool);
       this.quotas.leave(pool, container);
+      this.undos.leave(pool, container);
       await Promise.all([aggregation.leave(pool, container), scrub.leave(pool, container), this.worksEnd(`${pool}/${container}`)]);
       await dsPoolChildLookup(this.xs, pool).vos.containerDestroy(container);
     } catch (error) {
@@ -261,6 +272,7 @@ export class ContTarget {
   async closePool(pool: Uuid): Promise<void> {
     for (const hook of this.closeHooks) hook();
     this.quotas.leave(pool);
+    this.undos.leave(pool);
     for (const [uuid, { poolUuid }] of this.handles) if (poolUuid === pool) this.forget(uuid);
     await Promise.all([...this.works.keys()].filter((key) => key.startsWith(pool)).map((key) => this.worksEnd(key)));
   }
@@ -464,6 +476,8 @@ export function startContTarget(xs: TargetXstream, options: ContModuleOptions): 
   xs.operation(ContTargetOp.SNAPSHOT_TAKEN, (args: ContSnapshotTaken) => target.snapshotTaken(args));
   xs.operation(ContTargetOp.STATUS, (args: ContStatusChange) => target.statusChanged(args));
   xs.operation(ContTargetOp.REWRITE_CHANGING, (args: ContUuids) => target.rewriteChanging(args));
+  xs.operation(ContTargetOp.QUIESCE, (args: ContUuids) => target.quiesce(args));
+  xs.operation(ContTargetOp.DISCARD, (request: DiscardRequest) => target.undos.discard(request));
   xs.operation(ContTargetOp.USAGE, (request: UsageRequest) => target.quotas.report(request));
   xs.operation(ContTargetOp.SNAPSHOT_DELETED, ({ pool, container }: ContUuids) => aggregation.snapshotDeleted(pool, container));
   xs.tls(POOL_CHILDREN).onMapChange((pool) => target.mapChanged(pool));

@@ -40,6 +40,7 @@ import { rewriteOf, type Rewrite } from './snapshot/rewrite.js';
 import type { HandleUuid } from './target.js';
 import { ContTargetOp, type ContUuids } from './target_op.js';
 import type { ReportedTolerance } from './tolerance.js';
+import { serveUndos } from './undo/serve.js';
 import { NO_TOTALS, orEarlier } from '../fallback.js';
 import { boundsOf, stateOf, verdictOf } from './quota/earlier_release.js';
 
@@ -60,6 +61,7 @@ export function serveContainerTargets(system: PoolSystem, of: FindContService): 
   serveHealth(system, of);
   serveQuotas(system, of);
   serveRewrite(system, of);
+  serveUndos(system);
 }
 
 /** What the leader tells every engine goes on to all of its targets. */
@@ -124,7 +126,7 @@ function serveAggregation(system: PoolSystem, of: FindContService): void {
     let answer = asking.get(key);
     if (!answer) {
       answer = dcRsvcCall(system.peer(pool), CONT_HISTORY_FETCH, UUID_NIL, { container }, fetchOptions(system))
-        .then(({ body }) => body)
+        .then(({ body, mapVersion }) => ({ ...body, mapVersion }))
         .finally(() => asking.delete(key));
       asking.set(key, answer);
     }

@@ -23,6 +23,10 @@ export const ContTargetOp = {
   REWRITE_CHANGING: 'cont.rewriteChanging',
   /** On the system xstream: queries the leader for a container's rewrite. */
   REWRITE: 'cont.fetchRewrite',
+  QUIESCE: 'cont.quiesce',
+  DISCARD: 'cont.discard',
+  /** On the system xstream: see `aggregationHistory`. */
+  CHECK_SERVING: 'cont.checkServing',
   USAGE: 'cont.usage',
   /** On the system xstream: asks the leader whether a container is below its quota. */
   QUOTA: 'cont.fetchQuota',

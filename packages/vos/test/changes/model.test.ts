@@ -170,16 +170,19 @@ describe.each(['new', 'upgraded'])('the change log of a shard that is %s', (kind
   });
 });
 
-it.each(seedsOf('changes/undo', 3, VOS_VARIABLES))('an undo leaves no trace, and a late repetition changes nothing: DAOS_SEED=%d', async (seed) => {
-  const test = await TestPool.create({ nvmeBytes: 0 });
-  try {
-    const twins = new Twins(await Rig.in(test), await Rig.in(test), seededRandom(seed));
-    await twins.round();
-    for (let round = 0; round < 4; round++) {
-      await twins.abortedRewrite();
-      await twins.check();
+it.each(seedsOf('changes/undo', 3, VOS_VARIABLES))(
+  'an undo leaves no trace, and a late repetition changes nothing: DAOS_SEED=%d',
+  async (seed) => {
+    const test = await TestPool.create({ nvmeBytes: 0 });
+    try {
+      const twins = new Twins(await Rig.in(test), await Rig.in(test), seededRandom(seed));
+      await twins.round();
+      for (let round = 0; round < 4; round++) {
+        await twins.abortedRewrite();
+        await twins.check();
+      }
+    } finally {
+      await test.destroy();
     }
-  } finally {
-    await test.destroy();
-  }
-});
+  },
+);

@@ -2,7 +2,15 @@ import { DaosError, hlcToMs, isDaosError, type Epoch, type EpochRange, type Uuid
 import type { SchedRequest } from '@daos/engine';
 import { getLogger, telemetry, type Duration } from '@daos/gurt';
 import { clientTiers, type ReclaimMode } from '@daos/pool/ds';
-import type { AggregateOptions, VosContainer, VosContainerChange, VosPool, VosPoolInfo, VosTier } from '@daos/vos';
+import {
+  AggregateFlag,
+  type AggregateOptions,
+  type VosContainer,
+  type VosContainerChange,
+  type VosPool,
+  type VosPoolInfo,
+  type VosTier,
+} from '@daos/vos';
 import { vosChangesBackfill, vosNeedsAggregation, vosTracksChanges } from '@daos/vos/internal';
 
 import { untilAborted } from '../background.js';
@@ -26,6 +34,10 @@ export interface ContHistory {
   readonly isTransformed: boolean;
   /** DAOS hash type; 0: values have no checksums, or the scrubber is to leave them alone. */
   readonly checksumType: number;
+  /** Of the leader's pool map. */
+  readonly mapVersion?: number;
+  /** A rewrite is under way. */
+  readonly mayBeUndone?: boolean;
 }
 
 /** What aggregation needs of its target. */
@@ -198,10 +210,15 @@ export class PoolAggregator {
   async leave(container: Uuid): Promise<void> {
     for (const known of [this.notified, this.followedUp, this.transformed, this.resting, this.valuesTo, this.cellRecords, this.unencoded])
       known.delete(container);
-    const pass = this.passes.get(container);
-    if (pass) await this.stopPasses([pass]);
+    await this.interrupt(container);
     this.backfilling.delete(container);
     this.host.encoding?.()?.leave(container);
+  }
+
+  /** Ends the container's pass. The next one asks the leader again. */
+  async interrupt(container: Uuid): Promise<void> {
+    const pass = this.passes.get(container);
+    if (pass) await this.stopPasses([pass]);
   }
 
   /** Resolves when nothing is aggregated any more. */
@@ -394,8 +411,9 @@ export class PoolAggregator {
       // an earlier run of the engine that was through with it has left a later epoch as aggregated
       const isFullScan = snapshotDeleted > hae && snapshotDeleted > (this.followedUp.get(uuid) ?? 0n);
       const hasWork = vosTracksChanges(container) ? (range: EpochRange) => vosNeedsAggregation(container, range) : undefined;
+      const kept = history.mayBeUndone ? AggregateFlag.KEEP_CHANGES : 0;
       for (const { range, flags } of aggregationSteps({ hae, snapshots, upper, isFullScan, hasWork })) {
-        const isComplete = await this.step(container, range, { flags, ...this.slicesOf(pass) });
+        const isComplete = await this.step(container, range, { flags: flags | kept, ...this.slicesOf(pass) });
         // what is left must stay above the aggregated epoch, so nothing above may raise that
         if (!isComplete) return false;
       }

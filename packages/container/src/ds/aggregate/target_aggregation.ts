@@ -6,6 +6,7 @@ import type { VosTier } from '@daos/vos';
 import type { ContModuleOptions } from '../options.js';
 import type { ContPlacement } from '../ops/placement.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
+import { aggregationHistory } from '../undo/aggregation_history.js';
 import type { StripeEncoding } from './encoding.js';
 import { aggregationGap, poolWideGap } from './gap.js';
 import type { AggregationHold } from './holds.js';
@@ -50,7 +51,7 @@ export class TargetAggregation {
     const history = async (container: Uuid): Promise<ContHistory> => {
       // Storage that has gone back in time keeps its history until it has been reconciled with the other shards.
       if (!child.lease.isCurrent) throw new DaosError('BUSY', `the storage of pool ${pool} may be outdated`);
-      const fetched = await xs.onSystem<ContUuids, ContHistory>(ContTargetOp.HISTORY, { pool, container });
+      const fetched = await aggregationHistory(xs, { pool, container });
       this.historyListener?.(pool, container, fetched);
       return fetched;
     };
@@ -112,6 +113,11 @@ export class TargetAggregation {
   /** Resolves when nothing of the pool is aggregated here any more. The end of the pool's shard ends it, too. */
   async hold(pool: Uuid): Promise<AggregationHold | undefined> {
     return this.pools.get(pool)?.hold();
+  }
+
+  /** See `PoolAggregator.interrupt`. */
+  async interrupt(pool: Uuid, container: Uuid): Promise<void> {
+    await this.pools.get(pool)?.interrupt(container);
   }
 
   /** Lets go of a container that is about to be destroyed. */

@@ -15,6 +15,8 @@ import { contQuota } from '../quota/cont_quotas.js';
 import { hasLimits } from '../quota/reports.js';
 import { contCheckMayBeHealthy, contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
 import { generationRefusal, standingOf } from '../snapshot/generation.js';
+import { rewriteOf } from '../snapshot/rewrite.js';
+import { saveAttributes } from '../undo/attributes.js';
 import { change, checkWrites, denied, openHandle, readData, type HandleRef } from './open_handle.js';
 
 const OWNERSHIP: readonly number[] = [ContProp.OWNER, ContProp.OWNER_GROUP];
@@ -122,6 +124,8 @@ export function contSetAttrs(service: ContService, op: OpId, ref: HandleRef, att
   return change(service, op, ref, (tx, handle) => {
     checkWrites(handle, 'set attributes of', ref);
     attrsSet(tx, contUserPath(ref.container), attrs);
+    const names = attrs.map(({ name }) => name);
+    keepForUndo(tx, ref, names);
   });
 }
 
@@ -129,7 +133,13 @@ export function contDelAttrs(service: ContService, op: OpId, ref: HandleRef, nam
   return change(service, op, ref, (tx, handle) => {
     checkWrites(handle, 'delete attributes of', ref);
     attrsDel(tx, contUserPath(ref.container), names);
+    keepForUndo(tx, ref, names);
   });
+}
+
+function keepForUndo(tx: RdbTx, { container, handle }: HandleRef, names: readonly string[]): void {
+  const rewrite = rewriteOf(tx, container);
+  if (rewrite?.owner === handle) saveAttributes(tx, container, rewrite.stable, names);
 }
 
 export function contGetAttrs(service: ContService, ref: HandleRef, names: readonly string[]): Promise<(Uint8Array | undefined)[]> {

@@ -1,5 +1,5 @@
 import { f, messageCodec } from '@daos/cart';
-import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, UUID_NIL, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import type { OpId } from '@daos/pool/ds';
 import type { RdbTx } from '@daos/rdb';
 import { canWriteData } from '@daos/security/rpc';
@@ -9,6 +9,7 @@ import type { ContService } from '../cont_service.js';
 import { ContKey, contPath } from '../layout.js';
 import { checkWrites, openHandle, type HandleRef } from '../ops/open_handle.js';
 import { findHandle, handlesOf } from '../records.js';
+import { forgetAttributes } from '../undo/attributes.js';
 import { beginGeneration, generationRefusal, standingOf } from './generation.js';
 import { takeSnapshot } from './store.js';
 
@@ -18,10 +19,10 @@ import { takeSnapshot } from './store.js';
  * 1. The writes of all other handles are stopped.
  * 2. A snapshot is taken, and they read that in place of the present.
  * 3. The owner modifies the container. If it dies, step 2 stays in force until another handle takes over.
- * 4. The owner ends the rewrite, which begins a generation, and all handles see the result.
+ * 4. The owner ends the rewrite, which begins a generation, and all handles see the result. Or it is aborted: see `ContUndos`.
  */
 export interface Rewrite {
-  /** A container handle. */
+  /** A container handle; nil once it is aborted. */
   readonly owner: Uuid;
   /** The snapshot; 0 in step 1. */
   readonly stable: Epoch;
@@ -36,6 +37,10 @@ export function rewriteOf(tx: RdbTx, container: Uuid): Rewrite | undefined {
   return rewrite && (rewrite.stable > 0n || findHandle(tx, rewrite.owner)) ? rewrite : undefined;
 }
 
+export function isAborted({ owner }: Rewrite): boolean {
+  return owner === UUID_NIL;
+}
+
 /** The snapshot that clients read because the owner of a rewrite is gone. */
 export function interruptedRewrite(tx: RdbTx, container: Uuid): Epoch | undefined {
   const rewrite = rewriteOf(tx, container);
@@ -45,6 +50,10 @@ export function interruptedRewrite(tx: RdbTx, container: Uuid): Epoch | undefine
 export function rewriteRefusal(container: Uuid, { stable }: Rewrite): DaosError {
   const remedy = `; if that was interrupted, repeat it, or undo it with: daos container rollback POOL CONTAINER --epc 0x${stable.toString(16)}`;
   return new DaosError('BUSY', `container ${container} is read-only during a rollback or restore${stable > 0n ? remedy : ''}`);
+}
+
+export function ownerIsRunning(): DaosError {
+  return new DaosError('BUSY', 'another rollback or restore of the container is running; if its host has crashed, use --force');
 }
 
 export function checkNoRewrite(tx: RdbTx, container: Uuid): void {
@@ -68,22 +77,25 @@ export async function contBeginRewrite(
   };
   const takeOver = async (tx: RdbTx): Promise<Epoch> => {
     checkRight(tx);
-    const stable = rewriteOf(tx, container)?.stable ?? 0n;
+    const rewrite = rewriteOf(tx, container);
+    if (rewrite && isAborted(rewrite)) {
+      const remedy = `this waits for it: daos container rollback POOL CONTAINER --epc 0x${rewrite.stable.toString(16)}`;
+      throw new DaosError('BUSY', `an earlier rollback or restore of the container is being undone; ${remedy}`);
+    }
+    const stable = rewrite?.stable ?? 0n;
     await dealWithWriters(service, tx, ref, writers);
-    store(service, tx, container, { owner, stable });
+    storeRewrite(service, tx, container, { owner, stable });
     return stable;
   };
   await pool.read(checkRight);
   const earlier = await service.rewriteGate.change(container, () => pool.change(takeOver));
-  if (earlier > 0n) {
-    // The last writes of the earlier owner have to be in the change log.
-    await host.snapshotTaken(service.ranks(), pool.uuid, container, pool.host.hlc.get());
-    return { stable: earlier, isResumed: true };
-  }
+  // Writes under way may restart at later epochs. They have to be below a new snapshot, and an earlier owner's in the change log.
+  await host.snapshotTaken(service.ranks(), pool.uuid, container, pool.host.hlc.get());
+  if (earlier > 0n) return { stable: earlier, isResumed: true };
   const check = (tx: RdbTx): void => {
     if (ownRewrite(service, tx, ref).stable > 0n) throw new DaosError('ALREADY', 'another attempt of this request has just succeeded');
   };
-  const changeRewrite = (tx: RdbTx, stable: Epoch): void => store(service, tx, container, { owner, stable });
+  const changeRewrite = (tx: RdbTx, stable: Epoch): void => storeRewrite(service, tx, container, { owner, stable });
   try {
     return { stable: await takeSnapshot(service, container, { name, check, changeRewrite }), isResumed: false };
   } catch (error) {
@@ -97,7 +109,7 @@ export async function contBeginRewrite(
 export async function contEndRewrite(service: ContService, op: OpId, ref: HandleRef, name: string | undefined): Promise<void> {
   const check = (tx: RdbTx): void => void ownRewrite(service, tx, ref);
   const changeRewrite = (tx: RdbTx): void => {
-    store(service, tx, ref.container, undefined);
+    storeRewrite(service, tx, ref.container, undefined);
     beginGeneration(tx, ref.container, service.pool.host.hlc.get(), ref.handle);
   };
   const end = async (tx: RdbTx): Promise<{ result: undefined }> => {
@@ -119,7 +131,7 @@ async function dealWithWriters(service: ContService, tx: RdbTx, { container, han
   // The new generation stops the other writers, so they lose nothing if none begins.
   if (policy === OtherWriters.evict) return service.closeHandles(tx, rivals);
   if (rivals.length > 0) {
-    throw new DaosError('BUSY', 'another rollback or restore of the container is running; if its host has crashed, use --force');
+    throw ownerIsRunning();
   }
   if (others.length === 0 || policy === OtherWriters.keep) return;
   const count = others.length === 1 ? '1 other client has' : `${others.length} other clients have`;
@@ -133,8 +145,13 @@ function ownRewrite(service: ContService, tx: RdbTx, ref: HandleRef): Rewrite {
   throw new DaosError('NO_PERM', `this handle has begun no rollback or restore of container ${ref.container}`);
 }
 
-function store(service: ContService, tx: RdbTx, container: Uuid, rewrite: Rewrite | undefined): void {
+/** Within `RewriteGate.change`. */
+export function storeRewrite(service: ContService, tx: RdbTx, container: Uuid, rewrite: Rewrite | undefined): void {
   service.rewriteGate.check();
-  if (rewrite) tx.update(contPath(container), ContKey.REWRITE, CODEC.encode(rewrite));
-  else tx.delete(contPath(container), ContKey.REWRITE);
+  const path = contPath(container);
+  if (!rewrite) {
+    tx.delete(path, ContKey.REWRITE);
+    forgetAttributes(tx, container);
+  } else if (isAborted(rewrite)) tx.updateCritical(path, ContKey.REWRITE, CODEC.encode(rewrite));
+  else tx.update(path, ContKey.REWRITE, CODEC.encode(rewrite));
 }
