@@ -66,7 +66,7 @@ async function checkLayout(from: Container, record: VolumeRecord): Promise<void>
 
 function asVolume(sink: RecordSink, record: VolumeRecord, space: CopySpace): RecordSink {
   return async (item) => {
-    if ('akey' in item) await space.spend(item.data.length);
+    if (item.kind === 'single' || item.kind === 'extents') await space.spend(item.data.length);
     if (item.kind === 'container') {
       await sink({ ...item, props: Object.fromEntries(Object.entries(item.props).filter(([name]) => !NOT_INHERITED.includes(name))) });
       await sink({ kind: 'attribute', name: RECORD_ATTRIBUTE, data: Buffer.from(JSON.stringify(record)) });
