@@ -66,6 +66,13 @@ export class DfsError extends Error {
   }
 }
 
+/** Why a change of an earlier generation is not stored. */
+export class RolledBack extends DfsError {
+  constructor(syscall: string, path: string) {
+    super('ESTALE', syscall, path, 'the container was rolled back or restored; open the file again');
+  }
+}
+
 /** The error of a call that needs a regular file and has found `inode`. */
 export function notRegularFile({ mode }: Pick<Inode, 'mode'>, syscall: string, path: string): DfsError {
   const type = mode & S_IFMT;

@@ -71,6 +71,13 @@ export class FileSystem {
     if (!this.writable) throw new DfsError('EPERM', syscall, path, 'the file system is mounted read-only', { linuxCode: 'EROFS' });
   }
 
+  /** For work of several steps. The result throws DER_STALE once the container is known to have been rolled back or restored since this call. */
+  generationCheck(): () => void {
+    const { generation } = this.container;
+    const id = generation?.id;
+    return () => generation?.check(id);
+  }
+
   /** ENOTSUP in a container that only holds what DAOS's layout has. */
   requireExtension(syscall: string, path: string, what: string): void {
     if (this.superblock.extension) return;

@@ -34,16 +34,23 @@ export class AttributeRequests {
     const { vfs } = mounted;
     return [
       [Opcode.GETATTR, ({ node }) => andThen(vfs.getAttributes(mounted.id(node)), (found) => mounted.attributesReply(found))],
-      [
-        Opcode.SETATTR,
-        (request) => andThen(vfs.setAttributes(mounted.id(request.node), updateOf(request)), (found) => mounted.attributesReply(found)),
-      ],
+      [Opcode.SETATTR, (request) => this.setAttributes(request)],
       [Opcode.STATFS, async () => spaceReply(await this.space.get(), NAME_BYTES_MAX)],
       [Opcode.GETXATTR, (request) => this.getXattr(request)],
       [Opcode.LISTXATTR, (request) => this.listXattrs(request)],
       [Opcode.SETXATTR, (request) => this.setXattr(request)],
       [Opcode.REMOVEXATTR, (request) => this.removeXattr(request)],
     ];
+  }
+
+  private setAttributes(request: Request): Reply {
+    const { mounted } = this;
+    const valid = request.u32();
+    request.skip(4);
+    const handle = request.u64();
+    const file = valid & SetAttrField.FH ? mounted.files.get(handle)?.file : undefined;
+    const setting = mounted.vfs.setAttributes(mounted.id(request.node), updateOf(request, valid), file);
+    return andThen(setting, (found) => mounted.attributesReply(found));
   }
 
   private getXattr(request: Request): Reply {
@@ -129,9 +136,7 @@ function fitting(value: Uint8Array, size: number): Answer {
   return value;
 }
 
-function updateOf(request: Request): AttributeUpdate {
-  const valid = request.u32();
-  request.skip(12);
+function updateOf(request: Request, valid: number): AttributeUpdate {
   const size = request.u64();
   request.skip(8);
   const [atime, mtime] = [request.u64(), request.u64()];

@@ -195,7 +195,7 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
    * Present when the pool reconnects. A rollback or an incremental restore changes `id`: drop in `onChange` what you have cached or planned.
    * A modification that was under way fails with DER_STALE. Without it, modifications fail with DER_NO_PERM until you open the container again.
    */
-  readonly generation?: Pick<NonNullable<DcCont['generation']>, 'id' | 'onChange' | 'check'> | undefined;
+  readonly generation?: Pick<NonNullable<DcCont['generation']>, 'id' | 'signal' | 'onChange' | 'check'> | undefined;
   /**
    * Reserves a range of object ids (`lo` values): the first of `count` consecutive ones. Drop its unused part when `handleId` changes: a
    * system that was restored from a backup allocates it again.

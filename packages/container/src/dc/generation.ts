@@ -1,3 +1,5 @@
+import { setMaxListeners } from 'node:events';
+
 import { DaosError, type Epoch } from '@daos/common';
 
 import type { ContGeneration } from '../types.js';
@@ -8,6 +10,7 @@ export type GenerationListener = (change: { readonly isSystemRestored: boolean }
 /** Where a client that reconnects learns that its container was rolled back or restored. */
 export class Generation {
   private readonly listeners = new Set<GenerationListener>();
+  private controller = newController();
 
   constructor(
     private readonly subject: string,
@@ -17,6 +20,11 @@ export class Generation {
   /** Compare it for equality only. */
   get id(): Epoch {
     return this.known.id;
+  }
+
+  /** Aborted when the present generation ends. */
+  get signal(): AbortSignal {
+    return this.controller.signal;
   }
 
   /** The listener is called before any request is sent in a new generation, and must not throw. Returns how to remove it. */
@@ -36,9 +44,17 @@ export class Generation {
 
   /** @internal In the turn in which the handle is replaced. */
   reopened(found: ContGeneration): void {
-    const { known } = this;
+    const { known, controller } = this;
     if (found.id === known.id) return;
-    this.known = found;
+    [this.known, this.controller] = [found, newController()];
+    controller.abort();
     for (const listener of this.listeners) listener({ isSystemRestored: found.restoredAt !== known.restoredAt || found.id < known.id });
   }
+}
+
+function newController(): AbortController {
+  const controller = new AbortController();
+  // Any number of calls may be waiting.
+  setMaxListeners(0, controller.signal);
+  return controller;
 }

@@ -3,7 +3,7 @@ import { isUint8Array } from 'node:util/types';
 import type { ArrayObject, OpOptions, SmallArray, Tx } from '@daos/client';
 import { isDaosError, type Epoch, type Recx } from '@daos/common';
 
-import { DfsError, dfsCall, unless } from '../error.js';
+import { DfsError, RolledBack, dfsCall, unless } from '../error.js';
 import { objectLife, type FileSystem } from '../file_system.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import type { Inode } from '../layout.js';
@@ -52,6 +52,8 @@ export class DfsFile extends DfsHandle {
   readonly chunkSize: number;
   /** Holds the data. It is closed with the file. */
   readonly array: ArrayObject;
+  /** In any other generation of the container it only reads. */
+  private readonly generation = this.fs.container.generation?.signal;
 
   constructor(
     fs: FileSystem,
@@ -172,6 +174,7 @@ export class DfsFile extends DfsHandle {
       this.fs.container.runTx(async (tx) => {
         const idx = await this.array.getSize({ tx });
         if (data.length > 0) await this.array.write(this.range('write', idx, BigInt(data.length)), data, { tx });
+        this.requireWrite('write');
         return idx;
       }),
     );
@@ -210,15 +213,15 @@ export class DfsFile extends DfsHandle {
     this.requireWrite('punch');
     const from = this.range('punch', offset, 0n).idx;
     const count = this.checkedOffset('punch', length);
-    await dfsCall('punch', this.path, async () => {
-      if (count === PUNCH_TO_END) return this.array.setSize(from);
+    await this.modify('punch', async (options) => {
+      if (count === PUNCH_TO_END) return this.array.setSize(from, options);
       const isTail = (size: bigint): boolean => from < size && size <= from + count;
-      await this.array.clear({ idx: from, nr: count });
+      await this.array.clear({ idx: from, nr: count }, options);
       if (!isTail(await this.array.getSize())) return;
       // what others write behind the range meanwhile must stay
       await this.fs.container.runTx(async (tx) => {
         if (isTail(await this.array.getSize({ tx }))) await this.array.setSize(from, { tx });
-      });
+      }, options);
     });
   }
 
@@ -226,14 +229,14 @@ export class DfsFile extends DfsHandle {
   async clear(offset: Offset, length: Offset): Promise<void> {
     this.requireWrite('punch');
     const range = this.range('punch', offset, this.checkedOffset('punch', length));
-    await dfsCall('punch', this.path, () => this.array.clear(range));
+    await this.modify('punch', (options) => this.array.clear(range, options));
   }
 
   /** Makes the file at least so long, with a hole. Unlike `truncate` it cuts nothing off that others have written meanwhile. */
   async grow(size: Offset): Promise<void> {
     this.requireWrite('truncate');
     const { idx } = this.range('truncate', size, 0n);
-    await dfsCall('truncate', this.path, () => this.array.grow(idx));
+    await this.modify('truncate', (options) => this.array.grow(idx, options));
   }
 
   /** All that the file holds, as the transaction sees it; undefined when that is more than is read at once. */
@@ -258,7 +261,7 @@ export class DfsFile extends DfsHandle {
   protected override async resize(size: Offset): Promise<void> {
     this.requireWrite('truncate');
     const { idx } = this.range('truncate', size, 0n);
-    await dfsCall('truncate', this.path, () => this.array.setSize(idx));
+    await this.modify('truncate', (options) => this.array.setSize(idx, options));
   }
 
   override async close(): Promise<void> {
@@ -292,9 +295,21 @@ export class DfsFile extends DfsHandle {
     return new DfsError('ESTALE', syscall, this.path, 'the file was removed or replaced while it was open', { cause });
   }
 
+  /** For a modification that begins with a read, which may be the first request in a new generation. */
+  private async modify(syscall: string, run: (options: { readonly signal?: AbortSignal }) => Promise<void>): Promise<void> {
+    const { generation: signal } = this;
+    try {
+      await dfsCall(syscall, this.path, () => run(signal ? { signal } : {}));
+    } catch (error) {
+      this.requireWrite(syscall);
+      throw error;
+    }
+  }
+
   private requireWrite(syscall: string): void {
     this.fs.requireWritable(syscall, this.path);
     if (this.access === 'r') throw new DfsError('EPERM', syscall, this.path, 'opened for reading only');
+    if (this.generation?.aborted) throw new RolledBack(syscall, this.path);
   }
 
   private requireWriteOf(data: Uint8Array): void {

@@ -17,9 +17,11 @@ export async function stage<T>(fs: FileSystem, parent: Inode, source: Chunks, us
   const { orphans } = fs;
   const file = { oid: await fs.newOid(parent, { isFile: true }), chunkSize: parent.chunkSize };
   const { oid } = file;
+  const checkGeneration = fs.generationCheck();
   let isOffered = false;
   const handOver = async (tx: Transaction): Promise<void> => {
     if (!(await orphans.isRecorded(tx, oid))) throw new DaosError('STALE', 'the data was freed while this client was not responding');
+    checkGeneration();
     isOffered = true;
     await orphans.record(tx, oid, false);
   };

@@ -8,7 +8,7 @@ import { errorMessage, forEachLimit, getLogger } from '@daos/gurt';
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
-import { readBlocks, writeBlocks } from './blocks.js';
+import { readBlocks, writeBlocks, type Chunks } from './blocks.js';
 import { stage, type Staged } from './unnamed.js';
 import { UploadRecords, type Part, type Upload } from './upload_records.js';
 
@@ -82,16 +82,18 @@ export class Uploads {
       );
     }
     const array = this.arrayOf(upload);
+    const checkGeneration = this.fs.generationCheck();
     try {
-      await writeBlocks(array, offset, data);
+      await writeBlocks(array, offset, checking(data, checkGeneration));
     } catch (error) {
       // A write that has failed in the store may still be applied, so its claim stays.
       if (error instanceof DaosError) throw error;
+      checkGeneration();
       await array.punch({ idx: BigInt(offset), nr: BigInt(size) });
-      await this.release(upload, number, undefined);
+      await this.release(upload, number, undefined, checkGeneration);
       throw error;
     }
-    await this.release(upload, number, part());
+    await this.release(upload, number, part(), checkGeneration);
   }
 
   /** Joins the parts that `select` returns, and passes the result to `publish`, whose commit also ends the upload. */
@@ -108,8 +110,10 @@ export class Uploads {
       await this.records.putUpload({ ...current, isSealed: true }, tx);
       return current;
     });
+    const checkGeneration = this.fs.generationCheck();
     const { parts, hasClaims } = await this.records.parts(upload.id);
     const chosen = await select(parts);
+    checkGeneration();
     const isExclusive = !before.isSealed && !hasClaims;
     const result = await (isExclusive && isInPlace(before, parts, chosen)
       ? this.joinInPlace(before, chosen, publish)
@@ -161,13 +165,15 @@ export class Uploads {
   }
 
   /** Ends a claim, with the part that was written under it. */
-  private async release(upload: Upload, number: number, part: Part | undefined): Promise<void> {
+  private async release(upload: Upload, number: number, part: Part | undefined, checkGeneration: () => void): Promise<void> {
     try {
       await this.fs.container.runTx(async (tx) => {
         await (part ? this.recordPart(tx, upload, part) : this.require(upload, tx));
         await this.records.setClaim(upload.id, number, false, tx);
+        checkGeneration();
       });
     } catch (error) {
+      checkGeneration();
       // The upload has ended under an open claim, so no key has its file, which was written to after it was freed.
       if (error instanceof DfsError) await this.arrayOf(upload).destroy();
       throw error;
@@ -182,20 +188,29 @@ export class Uploads {
 
   private async joinInPlace<T>(upload: Upload, parts: readonly Part[], publish: (staged: Staged) => Promise<T>): Promise<T> {
     const array = this.arrayOf(upload);
+    const checkGeneration = this.fs.generationCheck();
     let isOffered = false as boolean;
     try {
       let size = 0;
       for (const part of parts) {
-        if (part.aside) await writeBlocks(array, size, this.read(upload, [part]));
+        if (part.aside) await writeBlocks(array, size, checking(this.read(upload, [part]), checkGeneration));
         size += part.size;
       }
       const stored = await array.getSize();
+      checkGeneration();
       if (stored < size) throw lostPart(upload);
       if (stored > size) await array.setSize(BigInt(size));
-      const handOver = (tx: Transaction): Promise<void> => this.end(tx, upload, true).then(() => void (isOffered = true));
+      const handOver = async (tx: Transaction): Promise<void> => {
+        await this.end(tx, upload, true);
+        checkGeneration();
+        isOffered = true;
+      };
       return await publish({ oid: array.oid, chunkSize: upload.chunkSize, size, epoch: (await array.stat()).maxEpoch, handOver });
     } catch (error) {
-      if (!isOffered && !(await this.find(upload.id))) await array.destroy();
+      if (!isOffered && !(await this.find(upload.id))) {
+        checkGeneration();
+        await array.destroy();
+      }
       throw error;
     }
   }
@@ -220,7 +235,10 @@ export class Uploads {
   private async free(id: string): Promise<void> {
     const upload = await this.records.upload(id);
     if (!upload?.isEnded) return;
-    await forEachLimit(await this.records.objectsOf(upload), PUNCHES_IN_FLIGHT, (oid) => this.punch(oid));
+    const checkGeneration = this.fs.generationCheck();
+    const objects = await this.records.objectsOf(upload);
+    checkGeneration();
+    await forEachLimit(objects, PUNCHES_IN_FLIGHT, (oid) => this.punch(oid));
     await this.records.remove(id);
   }
 
@@ -252,4 +270,12 @@ function isInPlace({ strideBytes = 0 }: Upload, parts: readonly Part[], chosen: 
 
 function lostPart({ key }: Upload): DfsError {
   return new DfsError('ESTALE', 'upload', key, 'a part was replaced or freed while the upload was being completed');
+}
+
+/** An upload's own file is data, so a rollback takes away what was written to it, together with the claim or seal that allowed that. */
+async function* checking(source: Chunks, checkGeneration: () => void): AsyncGenerator<Uint8Array> {
+  for await (const chunk of source) {
+    checkGeneration();
+    yield chunk;
+  }
 }

@@ -1,8 +1,8 @@
 import type { Container, DaosObject, Tx } from '@daos/client';
-import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdToString, pause, type ObjectId } from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 
-import { DfsError, dfsCall } from '../error.js';
+import { DfsError, dfsCall, isDfsError } from '../error.js';
 import { Session, type LeaseClock } from '../session/session.js';
 import { conflictOf, withLock, withoutRange, type Lock } from './lock_list.js';
 import { decodeLocks, encodeLocks, type LockRecord } from './lock_record.js';
@@ -284,7 +284,9 @@ export class FileLocks {
         if (isIdle || isRecalled || kept.isLeaving) await this.inTurn(key, () => this.storeKept(key, kept));
       } catch (error) {
         if (!isKept() || isDaosError(error, 'NO_HDL')) return;
-        log.warn(`file locks: ${String(error)}`);
+        // During a rollback, or with a handle that one has left read-only.
+        if (isDfsError(error, 'EBUSY', 'EPERM')) await pause(RETRY_MS);
+        else log.warn(`file locks: ${String(error)}`);
         readAt = 0;
       }
     }

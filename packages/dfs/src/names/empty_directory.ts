@@ -55,12 +55,15 @@ export async function emptyDirectory(fs: FileSystem, spot: Spot, inode: Inode): 
 
 class BatchRemover {
   private readonly batch: Removal[] = [];
+  private readonly checkGeneration: () => void;
 
   constructor(
     private readonly fs: FileSystem,
     /** The links that lead to the directory being emptied. */
     private readonly top: readonly Link[],
-  ) {}
+  ) {
+    this.checkGeneration = fs.generationCheck();
+  }
 
   async list(directory: Inode): Promise<Listing> {
     const folder = this.fs.openDirectoryObject(directory.oid);
@@ -117,6 +120,7 @@ class BatchRemover {
       await requireEmptied(change, batch);
       for (const { link } of batch) await entryRemove(change.tx, link.folder, link.name);
       await dropNamed(change, inodes);
+      this.checkGeneration();
     });
     for (const _ of batch) this.fs.metrics?.count('UNLINK');
   }

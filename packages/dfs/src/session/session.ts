@@ -11,6 +11,8 @@ const log = getLogger('dfs');
 const IODS = ['beat', 'client'].map((akey) => ({ akey, type: 'single' as const }));
 /** A record that has lost its exclusive lease is written again within this time. */
 const RENEW_MS = 5000;
+/** While a rollback refuses the write. Other clients have been counting the silence meanwhile. */
+const BUSY_RENEW_MS = 250;
 /** A record that stays the same for so long, by the clock of a client that has read it, is that of a dead session. */
 const SILENCE_MS = 20_000;
 /** The target is asked at most this often whether one client has ended. */
@@ -49,8 +51,13 @@ export class Session {
   /** They are called when other clients have declared the session dead. It goes on under a new `id`. */
   readonly onLost = new Set<() => void>();
   private own = new Incarnation();
-  private readonly seen = new Map<string, { readonly beat: string; readonly sinceMs: number; askedMs: number }>();
+  private readonly seen = new Map<
+    string,
+    { readonly beat: string; readonly generation: bigint | undefined; readonly sinceMs: number; askedMs: number }
+  >();
   private timer: NodeJS.Timeout | undefined;
+  private retry: NodeJS.Timeout | undefined;
+  private unsubscribe: (() => void) | undefined;
   private renewing: Promise<void> | undefined;
 
   constructor(
@@ -85,7 +92,12 @@ export class Session {
     const [nowMs, before] = [this.clock.monotonicMs(), seen.get(id)];
     seen.delete(id);
     if (beat === undefined) return false;
-    const known = before?.beat === beat ? before : { beat, sinceMs: nowMs, askedMs: before?.askedMs ?? -Infinity };
+    // No client could write during a rollback, so its silence until then says nothing.
+    const generation = container.generation?.id;
+    const known =
+      before?.beat === beat && before.generation === generation
+        ? before
+        : { beat, generation, sinceMs: nowMs, askedMs: before?.askedMs ?? -Infinity };
     seen.set(id, known);
     if (nowMs - known.sinceMs < SILENCE_MS) {
       if (!client || nowMs - known.askedMs < ASK_MS) return true;
@@ -108,24 +120,47 @@ export class Session {
   async end(): Promise<void> {
     await this.renewing?.catch(() => undefined);
     const { count, dkey } = this.retire();
-    if (count > 0n) await this.object.punchDkey(undefined, dkey);
+    try {
+      if (count > 0n) await this.object.punchDkey(undefined, dkey);
+    } catch (error) {
+      // A rollback is or was in the way. The next client that meets the record removes it.
+      if (!isDaosError(error, 'BUSY', 'STALE', 'NO_PERM')) throw error;
+    }
   }
 
   private async writeUntilLeased(): Promise<void> {
     for (let renewals = 0; renewals === 0 || !this.hasLease; renewals++) {
       if (renewals === RENEWALS_MAX) throw new DaosError('TIMEDOUT', 'the servers take too long to renew the session of this client');
+      const generation = this.container.generation?.id;
       try {
         await this.write(this.own);
       } catch (error) {
+        if (this.container.generation?.id !== generation) continue;
         if (!isDaosError(error, 'NONEXIST')) throw error;
-        log.error('the session of this client has expired: its file locks and unlinked open files are lost');
-        this.retire();
-        for (const listener of this.onLost) listener();
+        this.lose('has expired');
       }
     }
-    this.timer ??= setInterval(() => {
-      if (!this.own.isUnread) this.renew().catch((error: unknown) => log.debug(`renewing the session: ${String(error)}`));
-    }, RENEW_MS).unref();
+    this.timer ??= setInterval(() => this.keepAlive(), RENEW_MS).unref();
+    // Under the same ID, locks that it has released since would be held for good.
+    this.unsubscribe ??= this.container.generation?.onChange(({ isSystemRestored }) => {
+      if (isSystemRestored) this.lose('has ended with the restore of the system');
+    });
+  }
+
+  private keepAlive(): void {
+    const { own } = this;
+    if (own.isUnread) return;
+    this.renew().catch((error: unknown) => {
+      log.debug(`renewing the session: ${String(error)}`);
+      clearTimeout(this.retry);
+      if (own === this.own && isDaosError(error, 'BUSY')) this.retry = setTimeout(() => this.keepAlive(), BUSY_RENEW_MS).unref();
+    });
+  }
+
+  private lose(how: string): void {
+    log.error(`the session of this client ${how}: its file locks and unlinked open files are lost`);
+    this.retire();
+    for (const listener of this.onLost) listener();
   }
 
   private async write(own: Incarnation): Promise<void> {
@@ -146,6 +181,9 @@ export class Session {
   private retire(): Incarnation {
     const { own } = this;
     clearInterval(this.timer);
+    clearTimeout(this.retry);
+    this.unsubscribe?.();
+    this.unsubscribe = undefined;
     if (own.lease) this.container.leaseSession().forget(own.lease);
     [this.own, this.timer] = [new Incarnation(), undefined];
     return own;

@@ -9,6 +9,7 @@ import { KernelPages } from './cache/kernel_pages.js';
 import { Loader } from './cache/loader.js';
 import { Node, type Holder } from './cache/node.js';
 import { WalkAhead } from './cache/walk_ahead.js';
+import { Generations, requireCurrent } from './generations.js';
 import { Change } from './journal/change.js';
 import { BUFFERED_BYTES_MAX, Journal } from './journal/journal.js';
 import { Streams } from './journal/streams.js';
@@ -35,6 +36,7 @@ export class Context {
   readonly journal = new Journal(this);
   readonly streams = new Streams(this);
   readonly ahead = new WalkAhead(this);
+  readonly generations = new Generations(this);
 
   constructor(readonly options: VfsOptions) {
     this.store = options.store;
@@ -47,7 +49,7 @@ export class Context {
   read<T>(syscall: string, read: (view: View) => Maybe<T>, startedAt?: number): Maybe<T> {
     const view = new View(this, syscall, startedAt);
     try {
-      const result = read(view);
+      const result = this.attempt(view, read);
       return result instanceof Promise ? this.retry(view, read, () => result) : result;
     } catch (error) {
       return this.retry(view, read, () => Promise.reject(error as Error));
@@ -60,8 +62,10 @@ export class Context {
    */
   change<T>(syscall: string, plan: Plan<T>): Maybe<T> {
     const { journal } = this;
+    const generation = this.generations.current;
     let hasFlushed = false;
     return this.read(syscall, (view) => {
+      requireCurrent(generation, syscall);
       const change = new Change(this, view);
       const finish = plan(view, change);
       if (change.isEmpty) {
@@ -96,13 +100,18 @@ export class Context {
     return new Promise((resolve) => this.options.clock.setTimer(ms, resolve));
   }
 
+  private attempt<T>(view: View, read: (view: View) => Maybe<T>): Maybe<T> {
+    const { entering } = this.generations;
+    return entering ? waitFor(entering) : read(view);
+  }
+
   private async retry<T>(view: View, read: (view: View) => Maybe<T>, first: () => Promise<T>): Promise<T> {
     try {
       for (let attempts = 1; attempts <= ATTEMPTS_MAX; attempts++) {
         try {
           if (attempts === 1) return await first();
           view.reset();
-          return await read(view);
+          return await this.attempt(view, read);
         } catch (error) {
           if (error instanceof Miss) await error.wait;
           else if (error instanceof Conflict || (error instanceof DfsError && view.hasGuessed)) view.distrust();

@@ -41,11 +41,13 @@ export function vfsMount(dfs: Dfs, { onLocksShared, ...options }: VfsMountOption
     metrics: fs.metrics,
   });
   if (fs.writable) fs.orphans.start();
+  const unsubscribe = fs.isSnapshot ? undefined : fs.container.generation?.onChange(() => void vfs.generationChanged());
   return {
     vfs,
     locks,
     async close() {
       const isStored = await vfs.close();
+      unsubscribe?.();
       await locks?.close().catch((error: unknown) => log.warn(`releasing file locks: ${String(error)}`));
       return isStored;
     },

@@ -2,7 +2,7 @@ import type { FileOp } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 import { andThen } from '@daos/gurt';
 
-import { DfsError, dfsCall, isDfsError, notRegularFile } from '../error.js';
+import { DfsError, RolledBack, dfsCall, isDfsError, notRegularFile } from '../error.js';
 import { S_IFDIR, S_IFLNK, S_IFMT, isFile } from '../layout.js';
 import { withoutSetId } from '../rules/access.js';
 import { keyOf } from './cache/inode_cache.js';
@@ -17,6 +17,9 @@ import { reach } from './store/reach.js';
 import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, Unstored, VfsOptions, WriteMode } from './types.js';
 import type { View } from './view.js';
+
+/** The interval at which a change that no program could repeat is tried again during a rollback. */
+const BUSY_RETRY_MS = 500;
 
 /**
  * A POSIX file system by inode number, over one cache that leases keep coherent with all other clients. It checks no permissions: the
@@ -80,14 +83,15 @@ export class Vfs {
     return this.query('STAT', 'stat', (view) => this.attributes(view, node));
   }
 
-  /** The size is set first, so that an mtime given with it holds. */
-  setAttributes(id: NodeId, update: AttributeUpdate): Maybe<Attributes> {
+  /** The size is set first, so that an mtime given with it holds. `file`: that of an `ftruncate`. */
+  setAttributes(id: NodeId, update: AttributeUpdate, file?: VfsFile): Maybe<Attributes> {
     const { context } = this;
     const node = this.node(id);
     const { size, ...rest } = update;
     if (size !== undefined && !isFile(node.inode)) throw notRegularFile(node.inode, 'truncate', node.path);
+    const generation = file?.generation ?? context.generations.current;
     const resizing = andThen(context.fence(node), () =>
-      size === undefined ? undefined : this.writing(node, () => this.data.truncate(node, size)),
+      size === undefined ? undefined : this.writing(node, () => this.data.truncate(node, size, generation)),
     );
     // A truncation sets mtime by itself, and an update without fields changes nothing.
     const isDone = Object.keys(rest).every((field) => size !== undefined && field === 'mtimeNs' && rest.mtimeNs === 'now');
@@ -216,7 +220,9 @@ export class Vfs {
   /** The data is copied or stored when this returns. Returns the offset at which it was written. */
   write(file: VfsFile, data: Uint8Array, offset: bigint, mode: WriteMode): Maybe<bigint> {
     this.options.metrics?.transferred('WRITE', data.length);
-    return andThen(this.context.fence(file.node), () => this.writing(file.node, () => this.data.write(file, data, offset, mode)));
+    const write = (): Maybe<bigint> =>
+      andThen(this.context.fence(file.node), () => this.writing(file.node, () => this.data.write(file, data, offset, mode)));
+    return mode.isWriteBack ? this.writing(file.node, () => this.writeBack(file.node, write)) : write();
   }
 
   /** Clears the set-ID bits as a write by an unprivileged user must. Returns whether the mode has changed. */
@@ -232,13 +238,13 @@ export class Vfs {
     length: bigint,
     how: { readonly clears: boolean; readonly keepsSize: boolean },
   ): Promise<void> {
-    const { node } = file;
+    const { node, generation: signal } = file;
     const { store } = this.options;
     await this.context.fence(node);
-    await this.data.modify(node, 'fallocate', async () => {
+    await this.data.modify(node, 'fallocate', signal, async () => {
       await reach(store, node.inode, offset + length);
-      if (how.clears) await store.array(node.inode).clear({ idx: offset, nr: length });
-      if (!how.keepsSize) await store.array(node.inode).grow(offset + length);
+      if (how.clears) await store.array(node.inode).clear({ idx: offset, nr: length }, signal && { signal });
+      if (!how.keepsSize) await store.array(node.inode).grow(offset + length, signal && { signal });
     });
   }
 
@@ -315,6 +321,13 @@ export class Vfs {
     for (const node of nodes) if (node && node.openCount > 0) node.isFenced = true;
   }
 
+  /** The container was rolled back or restored. Call it in the turn in which its handle is replaced. Never rejects. */
+  async generationChanged(): Promise<void> {
+    await this.context.generations.begin();
+    // Their last close may be among what was dropped.
+    for (const node of [...this.context.cache.nodes]) if (node.state === 'orphan' && node.openCount === 0) this.freeLater(node);
+  }
+
   /** The changes that would be lost if the process ended now. */
   unstored(): Unstored[] {
     return [...this.context.journal.unstored(), ...this.context.streams.unstored()];
@@ -349,7 +362,7 @@ export class Vfs {
 
   private opened(node: Node, mode: OpenMode): VfsFile {
     if (mode.writes) this.removals.watch(node);
-    return new VfsFile(node, mode);
+    return new VfsFile(node, mode, this.context.generations.current);
   }
 
   private find(view: View, parent: Node, name: Buffer): () => Entry | Absent {
@@ -375,6 +388,19 @@ export class Vfs {
     return result.finally(() => node.writesInFlight--);
   }
 
+  /** Dirty pages are buffered changes too: they wait for the outcome of a rollback, and are reported if it drops them. */
+  private async writeBack(node: Node, write: () => Maybe<bigint>): Promise<bigint> {
+    for (;;) {
+      try {
+        return await dfsCall('write', '', async () => write());
+      } catch (error) {
+        if (error instanceof RolledBack) this.context.journal.lost(node, 'write', error);
+        if (!isDfsError(error, 'EBUSY') || this.isClosed) throw error;
+      }
+      await this.context.pause(BUSY_RETRY_MS);
+    }
+  }
+
   private attributes(view: View, node: Node): Attributes {
     view.attributes(node);
     return this.context.kernel.attributes(node);
@@ -382,10 +408,21 @@ export class Vfs {
 
   private freeIfOrphan(node: Node): Maybe<void> {
     if (node.state === 'linked' && node.batches.length === 0) return undefined;
-    return this.context.change('close', (view, change) => {
+    const freeing = this.context.change('close', (view, change) => {
       view.decided(node);
       if (node.state === 'orphan' && node.openCount === 0) change.free(node);
       return () => undefined;
+    });
+    return freeing?.catch((error: unknown) => {
+      if (!isDfsError(error, 'EBUSY') && !(error instanceof RolledBack)) throw error;
+      this.freeLater(node);
+    });
+  }
+
+  /** After any failure but a rollback, the orphan stays until the session ends. */
+  private freeLater(node: Node): void {
+    this.options.clock.setTimer(BUSY_RETRY_MS, () => {
+      if (!this.isClosed && !this.context.cache.isEvicted(node)) void Promise.resolve(this.freeIfOrphan(node)).catch(() => undefined);
     });
   }
 

@@ -209,7 +209,7 @@ export class View {
   private isCurrent(at: number, lease: ObjectLease, owner: Node | undefined, after = 0): boolean {
     const { cache, options } = this.context;
     if ((options.isImmutable || this.holds(lease, owner, LeaseLevel.SHARED)) && cache.isLeased(at, lease)) return true;
-    if (at < this.startedAt || at < after) return false;
+    if (at < this.startedAt || at < after || at < this.context.generations.beganAt) return false;
     this.oldestUnleasedAt = Math.min(this.oldestUnleasedAt, at);
     return true;
   }

@@ -2,6 +2,7 @@ import type { SpaceNeeds } from '@daos/client';
 import type { Timer } from '@daos/gurt';
 
 import type { Dentry, Holder, Node } from '../cache/node.js';
+import type { Generation } from '../generations.js';
 import { Draft } from './draft.js';
 import { Extents } from './extents.js';
 import type { DentryChange, FileChange, Footprint, NodeChange, RecordChange, Step } from './step.js';
@@ -44,7 +45,10 @@ export class Batch implements Footprint {
   end: () => void = () => undefined;
 
   /** `isChecked`: one operation that has no exclusive leases, or no space granted. Nobody may see its changes before it has ended. */
-  constructor(readonly isChecked: boolean) {
+  constructor(
+    readonly isChecked: boolean,
+    readonly generation: Generation,
+  ) {
     this.done = new Promise((resolve) => (this.end = resolve));
   }
 

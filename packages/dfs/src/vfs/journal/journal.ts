@@ -3,10 +3,11 @@ import { isDaosError } from '@daos/common';
 import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 
 import { COMMIT_EPOCH } from '../../entry.js';
-import { DfsError, errorOfCall } from '../../error.js';
+import { DfsError, RolledBack, errorOfCall } from '../../error.js';
 import { Node, type Failure, type Holder } from '../cache/node.js';
 import { timesOf } from '../cache/stat_of.js';
 import type { Context } from '../context.js';
+import { requireCurrent } from '../generations.js';
 import { persist } from '../store/persist.js';
 import { Conflict } from '../store/store.js';
 import type { Unstored } from '../types.js';
@@ -62,7 +63,7 @@ export class Journal {
 
   /** Applies a change to the cache, and returns its batch. */
   apply(change: Change, isLeased: boolean): Batch {
-    const batch = isLeased ? this.join(change) : new Batch(true);
+    const batch = isLeased ? this.join(change) : this.newBatch(true);
     assert(batch.state === 'open' && batch.isChecked !== isLeased, 'a change joins an open batch, and one without leases is alone');
     if (COSTLY_ASSERTS)
       assert(
@@ -123,10 +124,7 @@ export class Journal {
   /** Records that a change of a node is lost after its call has returned. */
   lost(node: Node, call: string, cause: unknown): void {
     const { path } = node;
-    const error =
-      cause instanceof Conflict
-        ? new DfsError('EIO', call, path, 'a lease was lost, and another client has made a conflicting change since', { cause })
-        : errorOfCall(cause, call, path);
+    const error = errorOfLoss(cause, call, path);
     [node.failure, this.failure] = [
       { error, isReported: false },
       { error, isReported: false },
@@ -147,16 +145,20 @@ export class Journal {
     return Promise.all(batches.map(({ done }) => done));
   }
 
+  private newBatch(isChecked: boolean): Batch {
+    return new Batch(isChecked, this.context.generations.current);
+  }
+
   private join(change: Change): Batch {
     if (this.context.options.durability === 'async') {
       const { last } = this;
       if (last?.state === 'open') return last;
-      this.last = new Batch(false);
+      this.last = this.newBatch(false);
       if (last?.state === 'sealed') this.last.needs.add(last);
       return this.last;
     }
     const touched = batchesOf(change);
-    const batch = change.nodes.map(({ batches }) => batches.at(-1)).find((own) => own?.state === 'open') ?? new Batch(false);
+    const batch = change.nodes.map(({ batches }) => batches.at(-1)).find((own) => own?.state === 'open') ?? this.newBatch(false);
     for (const other of touched) {
       if (other === batch) continue;
       this.seal(other);
@@ -266,6 +268,7 @@ export class Journal {
     const { store, cache } = context;
     for (let attempts = 1; ; attempts++) {
       for (const [node, { file }] of draft.footprint.nodes) if (file) await context.confirm(node);
+      requireCurrent(batch.generation, 'write');
       try {
         const { epoch, hasKeptTimes } = await store.commit(draft.toCommit(batch));
         for (const [node, counts] of draft.modified) {
@@ -274,12 +277,14 @@ export class Journal {
         }
         return;
       } catch (error) {
+        requireCurrent(batch.generation, 'write');
         if (isDaosError(error, 'EP_OLD')) {
           // The cache must not rely on what the commit may have changed.
           this.lose(batch);
           await cache.leases.reopen();
           if (!this.isOwed(batch)) throw error;
-          if (await persist(context.options, () => wasStored(context, draft), { onDelay: () => this.stall(batch) })) return;
+          const isStored = await persist(context.options, () => wasStored(context, draft), { onDelay: () => this.stall(batch) });
+          if (isStored && !batch.generation?.aborted) return;
         } else if (!isDaosError(error, 'EP_RO') || attempts >= COMMIT_ATTEMPTS_MAX) throw error;
       }
       this.lose(batch);
@@ -380,8 +385,15 @@ export class Journal {
   }
 }
 
+function errorOfLoss(cause: unknown, call: string, path: string): unknown {
+  if (cause instanceof RolledBack) return new DfsError('EIO', call, path, 'the container was rolled back or restored', { cause });
+  if (!(cause instanceof Conflict)) return errorOfCall(cause, call, path);
+  return new DfsError('EIO', call, path, 'a lease was lost, and another client has made a conflicting change since', { cause });
+}
+
 /** The store has refused what a commit contains, so it may accept a part of it. */
 function isRefusal(error: unknown): boolean {
+  if (error instanceof RolledBack) return false;
   return error instanceof Conflict || (error instanceof DfsError && !error.cause) || isDaosError(error, 'NOSPACE', 'QUOTA_LIMIT');
 }
 

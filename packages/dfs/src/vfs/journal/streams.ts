@@ -4,6 +4,7 @@ import { COSTLY_ASSERTS, Semaphore, assert, type Timer } from '@daos/gurt';
 
 import type { Node } from '../cache/node.js';
 import type { Context } from '../context.js';
+import { requireCurrent, type Generation } from '../generations.js';
 import { canPass, persist } from '../store/persist.js';
 import { Conflict, NO_CHANGE } from '../store/store.js';
 import type { Unstored } from '../types.js';
@@ -44,6 +45,7 @@ class Piece {
     /** It was written under the exclusive lease, so no other client's lease can delay it. */
     readonly isLeased: boolean,
     readonly begunAt: number,
+    readonly generation: Generation,
   ) {
     this.done = new Promise((resolve) => (this.end = resolve));
     this.stalled = new Promise((resolve) => (this.stall = resolve));
@@ -80,11 +82,13 @@ export class Streams {
   }
 
   /** Resolves when the bytes are copied. `debt`: the space that the caller has spent for them. */
-  async buffer(node: Node, data: Uint8Array, offset: bigint, debt: SpaceNeeds): Promise<void> {
+  async buffer(node: Node, data: Uint8Array, offset: bigint, debt: SpaceNeeds, generation: Generation): Promise<void> {
     const { cache, options } = this.context;
     // Pieces reach the store in any order.
     await this.overlapping(node, offset, offset + BigInt(data.length));
     for (let done = 0; done < data.length;) {
+      if (generation?.aborted) cache.leases.space.repay(debt);
+      requireCurrent(generation, 'write', node);
       const at = offset + BigInt(done);
       let [piece] = this.where((one) => one.timer !== undefined && one.node === node && one.endOffset === at);
       if (!piece && this.bufferedCount >= PIECES_MAX) {
@@ -99,7 +103,7 @@ export class Streams {
           await doubted;
           continue;
         }
-        const added = (piece = new Piece(node, at, this.context.buffers.take(PIECE_BYTES), isLeased, cache.tick()));
+        const added = (piece = new Piece(node, at, this.context.buffers.take(PIECE_BYTES), isLeased, cache.tick(), generation));
         added.timer = options.clock.setTimer(GATHER_MS, () => this.send(added));
         this.pieces.add(added);
         this.bufferedCount++;
@@ -118,9 +122,9 @@ export class Streams {
   }
 
   /** Resolves when the bytes are durable. Without an offset it appends, and returns where. */
-  async writeThrough(node: Node, data: Uint8Array, offset: bigint | undefined): Promise<bigint> {
+  async writeThrough(node: Node, data: Uint8Array, offset: bigint | undefined, generation: Generation): Promise<bigint> {
     const { store, cache } = this.context;
-    const piece = new Piece(node, offset ?? 0n, undefined, false, cache.tick());
+    const piece = new Piece(node, offset ?? 0n, undefined, false, cache.tick(), generation);
     piece.length = offset === undefined ? Number.MAX_SAFE_INTEGER : data.length;
     const before = this.store(this.where((other) => other.node === node && (other.buffer !== undefined || offset === undefined)));
     this.pieces.add(piece);
@@ -128,7 +132,7 @@ export class Streams {
       await before;
       const write = async (): Promise<{ offset: bigint; epoch: Epoch }> =>
         offset === undefined ? store.append(node.inode, data) : { offset, epoch: await store.write(node.inode, data, offset) };
-      const written = await this.fenced(node, write);
+      const written = await this.fenced(piece, write);
       cache.grown(node, written.offset + BigInt(data.length), data.length);
       cache.stored(node, written.epoch);
       return written.offset;
@@ -209,7 +213,7 @@ export class Streams {
         throw error;
       }
     };
-    if (!isLeased) return persist(options, () => this.fenced(node, write));
+    if (!isLeased) return persist(options, () => this.fenced(piece, write));
     const trying = (async () => {
       await this.context.confirm(node);
       if (!cache.leases.hasLostSince(cache.leases.losses) && !piece.isLost) await write();
@@ -226,7 +230,7 @@ export class Streams {
     const others = this.where((other) => other.node === node && other.isLeased);
     for (const other of others) this.send(other);
     await Promise.all(others.map(async ({ tried }) => tried));
-    return persist(options, () => this.replaying.run(() => this.fenced(node, () => this.storeIfUntouched(piece, data))), {
+    return persist(options, () => this.replaying.run(() => this.fenced(piece, () => this.storeIfUntouched(piece, data))), {
       onDelay: piece.stall,
     });
   }
@@ -238,6 +242,7 @@ export class Streams {
     const { inode } = node;
     const files = [{ inode, isTruncated: false, extents: [{ offset, data }], appendedAt: undefined }];
     for (;;) {
+      requireCurrent(piece.generation, 'write', node);
       try {
         const untouched = [{ inode, epoch: node.content.epoch }];
         return cache.stored(node, (await store.commit({ ...NO_CHANGE, isGranted: true, files, untouched })).epoch);
@@ -268,15 +273,17 @@ export class Streams {
     return false;
   }
 
-  /** Repeats a write that a target has fenced, unless the file's locks are lost. */
-  private async fenced<T>(node: Node, write: () => Promise<T>): Promise<T> {
+  /** Repeats a write that a target has fenced, unless the file's locks are lost or its generation has ended. */
+  private async fenced<T>({ node, generation }: Piece, write: () => Promise<T>): Promise<T> {
     const { context } = this;
     for (let attempts = 1; ; attempts++) {
       const confirming = context.fence(node);
       if (confirming) await confirming;
+      requireCurrent(generation, 'write', node);
       try {
         return await write();
       } catch (error) {
+        requireCurrent(generation, 'write', node);
         if (!isDaosError(error, 'EP_RO') || attempts === ATTEMPTS_MAX) throw error;
       }
       await context.cache.leases.verify();

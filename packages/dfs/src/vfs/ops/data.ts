@@ -3,9 +3,10 @@ import { LeaseLevel } from '@daos/client';
 import { grantCost, isDaosError } from '@daos/common';
 import { andThen } from '@daos/gurt';
 
-import { DfsError, dfsCall, errorOfCall } from '../../error.js';
+import { DfsError, dfsCall, errorOfCall, unless } from '../../error.js';
 import type { ActiveRead, Failure, Node } from '../cache/node.js';
 import type { Context } from '../context.js';
+import { requireCurrent, type Generation } from '../generations.js';
 import { PIECE_BYTES } from '../journal/streams.js';
 import { mayRaiseBound, reach } from '../store/reach.js';
 import type { Maybe, OpenMode, WriteMode } from '../types.js';
@@ -27,6 +28,8 @@ export class VfsFile {
     /** @internal */
     readonly node: Node,
     readonly mode: OpenMode,
+    /** @internal In any other it only reads: its program has decided from content that is gone. */
+    readonly generation: Generation,
   ) {
     this.earlierFailure = node.failure;
     node.openCount++;
@@ -71,6 +74,7 @@ export class Data {
     const end = offset + BigInt(data.length);
     // Pages are written back without a caller that could hear of it.
     if (file.newFailure && !mode.isWriteBack) throw (file.reportedFailure = file.newFailure).error;
+    requireCurrent(file.generation, 'write', node);
     if (node.state === 'freed') throw this.gone(node, 'write');
     if (end > OFFSET_MAX) throw new DfsError('EFBIG', 'write', node.path);
     if (data.length === 0) return offset;
@@ -80,13 +84,14 @@ export class Data {
       !isSync && !mode.appends && durability === 'close' && (data.length >= STREAMED_BYTES_MIN || context.streams.continues(node, offset));
     const buffering =
       (isSync && !mode.appends) || (isStream && end > PIECE_BYTES) ? undefined : this.buffer(node, data, offset, mode, isSync);
-    const written = andThen(buffering, (at) => at ?? this.writeDirectly(node, data, mode.appends ? undefined : offset, isStream));
+    const written = andThen(buffering, (at) => at ?? this.writeDirectly(file, data, mode.appends ? undefined : offset, isStream));
     return andThen(written, (at) => this.updatePages(file, mode, offset, at, data.length));
   }
 
   /** A size that is not 0, and any size without the lease, is set by a transaction of its own. */
-  truncate(node: Node, size: bigint): Maybe<void> {
+  truncate(node: Node, size: bigint, generation: Generation): Maybe<void> {
     const { context } = this;
+    requireCurrent(generation, 'truncate', node);
     if (size > OFFSET_MAX) throw new DfsError('EFBIG', 'truncate', node.path);
     const buffering = context.change('truncate', (view, change) => {
       this.requireLive(view, node);
@@ -98,16 +103,20 @@ export class Data {
       return () => isBuffered;
     });
     return andThen(buffering, (isBuffered) =>
-      isBuffered ? undefined : this.modify(node, 'truncate', () => context.store.setSize(node.inode, size)),
+      isBuffered ? undefined : this.modify(node, 'truncate', generation, () => context.store.setSize(node.inode, size, generation)),
     );
   }
 
-  /** Runs a modification of the object after everything buffered, and forgets what was known of its content. */
-  modify(node: Node, syscall: string, run: () => Promise<void>): Promise<void> {
+  /** Runs a modification of the object after everything buffered, and forgets what was known of its content. `run` has to stop with the generation. */
+  modify(node: Node, syscall: string, generation: Generation, run: () => Promise<void>): Promise<void> {
     return dfsCall(syscall, node.path, async () => {
       await Promise.all([this.flush(node), this.context.journal.preceding()]);
+      requireCurrent(generation, syscall, node);
       try {
         await run();
+      } catch (error) {
+        requireCurrent(generation, syscall, node);
+        throw error;
       } finally {
         this.context.cache.invalidateContent(node);
       }
@@ -142,7 +151,12 @@ export class Data {
     const { context } = this;
     const { cache, store, streams, journal, pages } = context;
     const fencing = context.fence(node);
-    if (fencing) await fencing;
+    // During a rollback no session can be renewed, and none can be ended.
+    if (fencing)
+      await unless(
+        ['EBUSY'],
+        dfsCall('read', node.path, () => fencing),
+      );
     const { lease } = node;
     if (fillsPages) await pages.lease(node);
     else if (lease) await context.read('read', (view) => view.holds(lease, node, LeaseLevel.SHARED));
@@ -192,7 +206,7 @@ export class Data {
     });
   }
 
-  private writeDirectly(node: Node, data: Uint8Array, offset: bigint | undefined, isStream: boolean): Promise<bigint> {
+  private writeDirectly({ node, generation }: VfsFile, data: Uint8Array, offset: bigint | undefined, isStream: boolean): Promise<bigint> {
     const { context } = this;
     const { journal, streams, store, cache } = context;
     const write = async (): Promise<bigint> => {
@@ -200,7 +214,7 @@ export class Data {
       await reach(store, node.inode, end);
       await journal.preceding(node);
       if (node.state === 'freed') throw node.failure?.error ?? this.gone(node, 'write');
-      if (!isStream || offset === undefined) return streams.writeThrough(node, data, offset);
+      if (!isStream || offset === undefined) return streams.writeThrough(node, data, offset, generation);
       const debt = new Map(store.targetsOf(node.inode, offset, data.length).map((target) => [target, grantCost(data.length)]));
       const isGranted = await context.read('write', (view) => {
         // It is not required, but without it nothing would show that the write was overtaken during a pause.
@@ -210,7 +224,7 @@ export class Data {
         cache.leases.space.spend(debt);
         return true;
       });
-      await (isGranted ? streams.buffer(node, data, offset, debt) : streams.writeThrough(node, data, offset));
+      await (isGranted ? streams.buffer(node, data, offset, debt, generation) : streams.writeThrough(node, data, offset, generation));
       return offset;
     };
     return dfsCall('write', node.path, write);

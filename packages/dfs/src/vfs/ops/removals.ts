@@ -73,6 +73,7 @@ export class Removals {
 
   private async freeIfRemoved(node: Node): Promise<void> {
     const { store, cache, journal, streams, loader } = this.context;
+    const generation = this.context.generations.current;
     try {
       if (!node.wasPunched) await this.check(node);
       if (!node.wasPunched || node.state !== 'linked') return;
@@ -82,7 +83,8 @@ export class Removals {
       node.wasPunched = false;
       const [atHome] = await store.readEntries(node.home.holder.oid, [node.home.name]);
       if (atHome instanceof Error || (atHome && objectIdEquals(atHome.inode.oid, node.oid)) || (await loader.isInTree([node]))) return;
-      await store.setSize(node.inode, 0n);
+      if (generation?.aborted) return;
+      await store.setSize(node.inode, 0n, generation);
       cache.invalidateContent(node);
     } catch (error) {
       const remedy = 'if another client has removed it, free its space with `daos filesystem check --flags remove`';

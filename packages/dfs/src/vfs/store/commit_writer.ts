@@ -32,16 +32,17 @@ export class CommitWriter {
 
   async commit(commit: Commit): Promise<Committed> {
     const keepsTimes = commit.isLeased || this.store.leases.isSupported;
+    const generation = this.store.fs.container.generation?.id;
     try {
-      return await this.run(commit, keepsTimes);
+      return await this.run(commit, keepsTimes, generation);
     } catch (error) {
       // During an upgrade, some engines may not yet know how to store a commit's epoch. At a quota, the record may not fit.
       if (commit.isLeased || commit.keptTimes.length === 0 || !isDaosError(error, 'INVAL', 'QUOTA_LIMIT')) throw error;
-      return this.run(commit, false);
+      return this.run(commit, false, generation);
     }
   }
 
-  private async run(commit: Commit, keepsTimes: boolean): Promise<Committed> {
+  private async run(commit: Commit, keepsTimes: boolean, generation: Epoch | undefined): Promise<Committed> {
     const { fs, leases } = this.store;
     const { losses } = leases;
     let [attempts, hasKeptTimes] = [0, keepsTimes];
@@ -52,30 +53,45 @@ export class CommitWriter {
       for (const { directory, name, fields, xattrs } of commit.patches)
         await entryChange(tx, this.store.object(directory), name, fields, xattrs);
       for (const file of commit.files) await this.writeFile(tx, file, commit.isLeased);
-      for (const { inode, isInFirstGroup } of commit.freed) await freeObject(fs, tx, inode, isInFirstGroup ? 'first' : 'likely');
+      for (const { inode, isInFirstGroup } of await this.freeable(tx, commit))
+        await freeObject(fs, tx, inode, isInFirstGroup ? 'first' : 'likely');
       for (const { oid, isAdded } of commit.orphans) await fs.orphans.record(tx, oid, isAdded);
       for (const { directory, modifiedEpoch } of hasKeptTimes ? commit.keptTimes : []) {
         const object = this.store.object(directory);
         await keepDirectoryTimes(tx, object, commit.isLeased ? modifiedEpoch : (await directoryEpochs(object, tx)).modifiedEpoch);
       }
+      fs.container.generation?.check(generation);
       // Its ID, which it gets next, would pass the fence of a session that was opened since.
       if ((commit.isLeased || commit.files.length > 0) && leases.hasLostSince(losses))
         throw new DaosError('EP_RO', 'a session has ended while the commit was prepared');
     };
     const { isLeased, isGranted } = commit;
-    const epoch = await this.transact(body, { zeroCopy: true, session: isLeased ? 'leased' : 'fenced', isGranted });
+    const epoch = await this.transact(body, generation, { zeroCopy: true, session: isLeased ? 'leased' : 'fenced', isGranted });
     for (const { oid, isAdded } of commit.orphans) if (!isAdded) fs.orphans.forget(oid);
     return { epoch, hasKeptTimes };
   }
 
+  /** Without the orphans whose record is gone: a rollback or a repair may have linked them again. */
+  private async freeable(tx: Transaction, { freed, orphans }: Commit): Promise<Commit['freed']> {
+    if (orphans.length === 0) return freed;
+    const released = new Set(orphans.map(({ oid }) => objectIdToKey(oid)));
+    const isOwn = await Promise.all(
+      freed.map(async ({ inode: { oid } }) => !released.has(objectIdToKey(oid)) || this.store.fs.orphans.isRecorded(tx, oid)),
+    );
+    return freed.filter((_, i) => isOwn[i]);
+  }
+
   /** As `Container.runTx`, but without a deadline for the outcome of a commit that was sent. */
-  private async transact(body: (tx: Transaction) => Promise<void>, options: TxOptions): Promise<Epoch> {
+  private async transact(body: (tx: Transaction) => Promise<void>, generation: Epoch | undefined, options: TxOptions): Promise<Epoch> {
     const { store } = this;
     const tx = await store.fs.container.txOpen(options);
     // Counted from the first restart since the last outage, which is no sign of a conflict.
     let endMs: number | undefined;
     // A target charges the quota only for a transaction that it has not applied.
-    const isOpen = (error: unknown): boolean => tx.state === 'committing' && !isDaosError(error, 'EP_OLD', 'TX_ID_REUSED', 'QUOTA_LIMIT');
+    const isOpen = (error: unknown): boolean =>
+      tx.state === 'committing' &&
+      store.fs.container.generation?.id === generation &&
+      !isDaosError(error, 'EP_OLD', 'TX_ID_REUSED', 'QUOTA_LIMIT');
     let reopening: Promise<void> | undefined;
     // Other clients wait for its leases on the targets that do reply. New sessions end those, and fence it unless it was applied.
     const onDelay = (): void => {

@@ -53,6 +53,10 @@ export class ContainerStore implements VfsStore {
     return opened(this.arrays, inode.oid, () => this.fs.openFileArray(inode, 'rw'));
   }
 
+  get generation(): AbortSignal | undefined {
+    return this.fs.container.generation?.signal;
+  }
+
   get checksumChunkBytes(): number {
     return this.fs.container.checksumChunkBytes ?? 0;
   }
@@ -165,11 +169,13 @@ export class ContainerStore implements VfsStore {
 
   async append(inode: Inode, data: Uint8Array): Promise<{ offset: bigint; epoch: Epoch }> {
     const array = this.array(inode);
+    const checkGeneration = this.fs.generationCheck();
     const { tx, offset } = await this.fs.container.runTx(
       async (own) => {
         const idx = await array.getSize({ tx: own });
         await reach(this, inode, idx + BigInt(data.length));
         await array.write({ idx, nr: BigInt(data.length) }, data, { tx: own });
+        checkGeneration();
         return { tx: own, offset: idx };
       },
       { session: 'fenced', zeroCopy: true },
@@ -177,14 +183,15 @@ export class ContainerStore implements VfsStore {
     return { offset, epoch: tx.epoch };
   }
 
-  async setSize(inode: Inode, size: bigint): Promise<void> {
+  async setSize(inode: Inode, size: bigint, signal?: AbortSignal): Promise<void> {
+    const options = signal && { signal };
     const array = this.array(inode);
     await reach(this, inode, size);
-    if (size > 0n || (await array.getSize()) > 0n) return array.setSize(size);
+    if (size > 0n || (await array.getSize()) > 0n) return array.setSize(size, options);
     // Truncating an empty file changes nothing, but has to set its mtime.
     await this.fs.container.runTx(async (tx) => {
       await ((await array.getSize({ tx })) === 0n ? array.punch({ idx: 0n, nr: 1n }, { tx }) : array.setSize(0n, { tx }));
-    });
+    }, options);
   }
 
   private async fetchEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]> {

@@ -73,7 +73,7 @@ export interface Commit {
   readonly patches: readonly EntryPatch[];
   readonly files: readonly FileWrite[];
   readonly freed: readonly { readonly inode: Inode; readonly isInFirstGroup: boolean }[];
-  /** Open files without a link, which the session owns from this commit on, or no longer. */
+  /** Open files without a link, which the session owns from this commit on, or no longer. One whose record is gone is not freed. */
   readonly orphans: readonly { readonly oid: ObjectId; readonly isAdded: boolean }[];
   /** Directories that are only patched, and so keep their mtime. `modifiedEpoch` counts only under leases. */
   readonly keptTimes: readonly { readonly directory: ObjectId; readonly modifiedEpoch: Epoch }[];
@@ -107,6 +107,8 @@ export interface VfsStore {
   /** The object that holds the root's entry and the shared inodes. */
   readonly superblockOid: ObjectId;
   readonly rootInode: Inode;
+  /** The present `Generation`. */
+  readonly generation?: AbortSignal | undefined;
   /** A target reads and verifies this many aligned bytes for any part of them; 0 without checksums. */
   readonly checksumChunkBytes?: number;
   chunkSizeOf(inode: Inode): number;
@@ -143,5 +145,5 @@ export interface VfsStore {
   commit(commit: Commit): Promise<Committed>;
   write(inode: Inode, data: Uint8Array, offset: bigint, how?: Pick<Commit, 'isLeased' | 'isGranted'>): Promise<Epoch>;
   append(inode: Inode, data: Uint8Array): Promise<{ readonly offset: bigint; readonly epoch: Epoch }>;
-  setSize(inode: Inode, size: bigint): Promise<void>;
+  setSize(inode: Inode, size: bigint, signal?: AbortSignal): Promise<void>;
 }
