@@ -7,8 +7,11 @@ import type { Channel, ChannelReceiver } from '../provider.js';
 import { Inbox } from './inbox.js';
 import { Tag } from './message.js';
 import { Outbox } from './outbox.js';
+import { PostQueue } from './post_queue.js';
 
 const TICK_MS = 5000;
+/** No descriptor reports that a provider has resources again. */
+const POST_RETRY_MS = 1;
 /** Polls of one channel before the thread's other work gets a turn. */
 const POLLS_MAX = 8;
 /** Pairs of tag and length, for all channels of the thread. */
@@ -19,6 +22,8 @@ export interface Handshake {
   readonly keepsAlive: boolean;
   connected(channel: FabricChannel): void;
   failed(error: Error): void;
+  /** The endpoint has been released, before or after `connected`. */
+  closed?(): void;
 }
 
 /**
@@ -29,6 +34,9 @@ export class FabricChannel implements Channel {
   readonly component = undefined;
   readonly exposesMemory = true;
   isDrained = false;
+  private readonly receives = new PostQueue(() => this.retryLater());
+  private readonly transmits = new PostQueue(() => this.retryLater());
+  private retryTimer: NodeJS.Timeout | undefined;
   private readonly outbox: Outbox;
   private readonly inbox: Inbox;
   private readonly timer: NodeJS.Timeout;
@@ -50,8 +58,8 @@ export class FabricChannel implements Channel {
     private readonly handshake: Handshake,
   ) {
     try {
-      this.outbox = new Outbox(endpoint);
-      this.inbox = new Inbox(endpoint, this.outbox);
+      this.outbox = new Outbox(endpoint, this.transmits);
+      this.inbox = new Inbox(endpoint, this.receives, this.transmits, this.outbox);
       endpoint.connect();
       this.unwatch.push(watchReadable(endpoint.eventFd, handshake.keepsAlive, () => this.takeEvents()));
     } catch (error) {
@@ -112,6 +120,7 @@ export class FabricChannel implements Channel {
     clearInterval(this.timer);
     for (const unwatch of this.unwatch) unwatch();
     this.endpoint.close();
+    this.handshake.closed?.();
     this.inbox.closed();
     this.outbox.closed();
     queueMicrotask(() => {
@@ -162,6 +171,13 @@ export class FabricChannel implements Channel {
     });
   }
 
+  private retryLater(): void {
+    this.retryTimer ??= setTimeout(() => {
+      this.retryTimer = undefined;
+      this.progress();
+    }, POST_RETRY_MS);
+  }
+
   private progress(): void {
     const { receiver } = this;
     if (!receiver || this.isClosed()) return;
@@ -198,6 +214,8 @@ export class FabricChannel implements Channel {
   }
 
   private sendMore(receiver: ChannelReceiver): void {
+    this.receives.retry();
+    this.transmits.retry();
     this.outbox.post();
     this.outbox.notify();
     if (this.state === 'closing' && this.outbox.isIdle) this.close();

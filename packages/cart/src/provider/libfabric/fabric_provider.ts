@@ -4,6 +4,7 @@ import { RateLimit, errorMessage, getLogger } from '@daos/gurt';
 import { libfabric, watchReadable, type FabricListener, type Libfabric } from '@daos/native/internal';
 
 import type { Address } from '../../connection/address.js';
+import { CONNECTIONS_MAX } from '../../limits.js';
 import { listenError } from '../listen_error.js';
 import type { Acceptor, Channel, ChannelListener, Provider } from '../provider.js';
 import { FabricChannel } from './fabric_channel.js';
@@ -21,6 +22,7 @@ export class FabricProvider implements Provider {
   constructor(
     private readonly name: string,
     private readonly nativeName: string,
+    private readonly connectionsMax = CONNECTIONS_MAX,
   ) {
     try {
       this.library = libfabric();
@@ -43,7 +45,7 @@ export class FabricProvider implements Provider {
     this.checkDevice(host);
     try {
       const passive = new this.library.Listener({ provider: this.nativeName, host, port });
-      return new Listener({ provider: this.name, host, port: passive.address.port }, passive, acceptor);
+      return new Listener({ provider: this.name, host, port: passive.address.port }, passive, acceptor, this.connectionsMax);
     } catch (error) {
       const { code } = error as NodeJS.ErrnoException;
       // verbs reports a port in use as a lack of devices
@@ -78,11 +80,14 @@ class Listener implements ChannelListener {
   private readonly handshakes = new Set<Channel>();
   private readonly complaints = new RateLimit(COMPLAINT_INTERVAL_MS);
   private readonly unwatch: () => void;
+  /** Those in their handshake included: they have their buffers and descriptors already. */
+  private connections = 0;
 
   constructor(
     readonly address: Address,
     private readonly passive: FabricListener,
     private readonly acceptor: Acceptor,
+    private readonly connectionsMax: number,
   ) {
     this.unwatch = watchReadable(passive.eventFd, true, () => this.takeRequests());
   }
@@ -98,7 +103,8 @@ class Listener implements ChannelListener {
 
   private takeRequests(): void {
     try {
-      for (let peer; (peer = this.passive.nextRequest());) this.accept(peer);
+      // the next call rejects a request that was not accepted
+      for (let peer; (peer = this.passive.nextRequest());) if (this.connections < this.connectionsMax) this.accept(peer);
     } catch (error) {
       this.complaints.run('accept', () => log.error(`accepting on ${this.address.host}:${this.address.port}: ${errorMessage(error)}`));
       setImmediate(() => this.takeRequests());
@@ -114,7 +120,9 @@ class Listener implements ChannelListener {
         this.acceptor.accept(channel);
       },
       failed: () => this.handshakes.delete(channel),
+      closed: () => this.connections--,
     });
+    this.connections++;
     this.handshakes.add(channel);
   }
 }

@@ -5,6 +5,7 @@ import type { FabricEndpoint } from '@daos/native/internal';
 import type { ChannelReceiver } from '../provider.js';
 import { CREDITS, HEADER_BYTES, MESSAGE_BYTES, Tag, readHeader, remoteKeyIn } from './message.js';
 import type { Outbox } from './outbox.js';
+import type { PostQueue } from './post_queue.js';
 
 /** A read cannot be stopped, and delays the messages behind it, so a block is read in parts. */
 const READ_BYTES_MAX = 4 * 1024 * 1024;
@@ -40,6 +41,8 @@ export class Inbox {
 
   constructor(
     private readonly endpoint: FabricEndpoint,
+    private readonly receives: PostQueue,
+    private readonly reads: PostQueue,
     private readonly outbox: Outbox,
   ) {
     const memory = Buffer.alloc(Tag.FIRST_SEND * MESSAGE_BYTES);
@@ -113,7 +116,7 @@ export class Inbox {
     const into = place?.subarray(0, length) ?? Buffer.alloc(length);
     const region = this.endpoint.register(into);
     this.read = { region, length, scratch: place ? undefined : (into as Buffer) };
-    this.endpoint.read(Tag.READ, region, 0, length, remoteKey, readBytes);
+    this.reads.post(() => this.endpoint.read(Tag.READ, region, 0, length, remoteKey, readBytes));
   }
 
   private consumed({ offeredBytes }: Pending): void {
@@ -122,6 +125,6 @@ export class Inbox {
   }
 
   private post(slot: number): void {
-    if (!this.isClosed) this.endpoint.receive(slot, this.region, slot * MESSAGE_BYTES, MESSAGE_BYTES);
+    if (!this.isClosed) this.receives.post(() => this.endpoint.receive(slot, this.region, slot * MESSAGE_BYTES, MESSAGE_BYTES));
   }
 }

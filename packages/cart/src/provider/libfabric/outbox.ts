@@ -2,6 +2,7 @@ import { DaosError } from '@daos/common';
 import type { FabricEndpoint } from '@daos/native/internal';
 
 import { CREDITS, HEADER_BYTES, MESSAGE_BYTES, Tag, remoteKeyIn, writeHeader } from './message.js';
+import type { PostQueue } from './post_queue.js';
 
 /** Smaller blocks are copied into messages: that costs less than a registration and a round trip. */
 export const RMA_BYTES_MIN = 128 * 1024;
@@ -41,7 +42,10 @@ export class Outbox {
   private isMessageDue = false;
   private isPingDue = false;
 
-  constructor(private readonly endpoint: FabricEndpoint) {
+  constructor(
+    private readonly endpoint: FabricEndpoint,
+    private readonly sends: PostQueue,
+  ) {
     const memory = Buffer.alloc((Tag.READ - Tag.FIRST_SEND) * MESSAGE_BYTES);
     this.region = endpoint.register(memory);
     for (let at = 0; at < memory.length; at += MESSAGE_BYTES) {
@@ -137,7 +141,7 @@ export class Outbox {
     writeHeader(message, { isPing: this.isPingDue, credits: this.creditsOwed, offeredBytes });
     this.isMessageDue = this.isPingDue = false;
     this.creditsOwed = 0;
-    this.endpoint.send(Tag.FIRST_SEND + slot, this.region, slot * MESSAGE_BYTES, length);
+    this.sends.post(() => this.endpoint.send(Tag.FIRST_SEND + slot, this.region, slot * MESSAGE_BYTES, length));
   }
 
   /** Returns the length of the message. */
