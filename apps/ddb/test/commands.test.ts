@@ -16,6 +16,7 @@ beforeEach(async () => {
 describe('the commands', () => {
   it('have the names of DAOS', () => {
     expect(COMMANDS.map(({ name }) => name)).toEqual([
+      'accept_stale_data',
       'close',
       'csum_dump',
       'dev_list',

@@ -5,7 +5,7 @@ import { mkdir, mkdtemp, open, readFile, rm, symlink, unlink, writeFile } from '
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
-import { DeviceRole, SmdDb, smdDevAddTgt } from '@daos/bio';
+import { BioFile, DeviceRole, SmdDb, smdDevAddTgt } from '@daos/bio';
 import {
   ChecksumType,
   IodType,
@@ -244,6 +244,16 @@ describe('a shard on disk', () => {
     expect(await test.run(`dev_list ${dir}`)).toContain(`Device: ${first}, state NORMAL, targets 0 1`);
     await test.run(`dev_replace ${dir} ${first} ${second}`);
     expect(await test.run(`dev_list ${dir}`)).toContain(`Device: ${second}, state`);
+    await test.run(`open -w ${shard}`);
+  });
+
+  it('opens with an older data file only after accept_stale_data', async () => {
+    await test.run('close');
+    const file = await BioFile.open(join(shard, 'data'));
+    await file.flushWithGeneration(1).finally(() => file.close());
+    await expect(test.run(`open ${shard}`)).rejects.toThrow('is older than its index');
+    await expect(new TestSession(new VosDdbStore()).run(`accept_stale_data ${shard}`)).rejects.toThrow(/DER_INVAL.*-w/);
+    await test.run(`accept_stale_data ${shard}`);
     await test.run(`open -w ${shard}`);
   });
 

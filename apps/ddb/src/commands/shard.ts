@@ -93,6 +93,19 @@ const rmPool: DdbCommand = {
   },
 };
 
+const acceptStaleData: DdbCommand = {
+  name: 'accept_stale_data',
+  description: 'let the shard at a path open with a data file that is older than its index; newer values then have wrong content',
+  args: ['<path>'],
+  async run(session, { args: [path = ''] }) {
+    const target = vosPathParse(path);
+    checkMayModify(session, 'accept_stale_data', path);
+    if (session.isOpen) throw new DaosError('BUSY', 'a shard is open: close it first');
+    await (await session.store.openPool(target, { write: true, acceptsStaleData: true })).close();
+    session.print(`${target.path} now takes its data file for current`);
+  },
+};
+
 const veaDump: DdbCommand = {
   name: 'vea_dump',
   description: 'show the free regions of the data file',
@@ -120,7 +133,7 @@ const veaUpdate: DdbCommand = {
   },
 };
 
-export const SHARD_COMMANDS: readonly DdbCommand[] = [open, close, superblockDump, feature, rmPool, veaDump, veaUpdate];
+export const SHARD_COMMANDS: readonly DdbCommand[] = [open, close, superblockDump, feature, rmPool, acceptStaleData, veaDump, veaUpdate];
 
 /** The open shard, or the one at a path, for as long as `use` runs. */
 async function withPool(session: Session, path: string | undefined, write: boolean, use: (pool: DdbPool) => Promise<void>): Promise<void> {

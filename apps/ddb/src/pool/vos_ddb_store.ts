@@ -8,7 +8,7 @@ import { vosHoldsShard, vosPoolDestroy, vosPoolOpen } from '@daos/vos';
 
 import { SYSTEM_TARGET, type VosPath } from '../path/vos_path.js';
 import type { DdbPool } from './ddb_pool.js';
-import type { DdbDevice, DdbStore } from './ddb_store.js';
+import type { DdbDevice, DdbStore, OpenMode } from './ddb_store.js';
 import { devicesOf, restoreDeviceTable, withDeviceTable } from './device_table.js';
 import { checkFree } from './open_elsewhere.js';
 import { RdbDdbPool } from './rdb_ddb_pool.js';
@@ -16,7 +16,7 @@ import { VosDdbPool } from './vos_ddb_pool.js';
 
 /** The shards on this host. */
 export class VosDdbStore implements DdbStore {
-  async openPool(path: VosPath, { write }: { readonly write: boolean }): Promise<DdbPool> {
+  async openPool(path: VosPath, { write, acceptsStaleData = false }: OpenMode): Promise<DdbPool> {
     await checkShard(path);
     if (isReplica(path)) {
       if (write)
@@ -24,7 +24,7 @@ export class VosDdbStore implements DdbStore {
       return RdbDdbPool.open(path.path, path.poolUuid);
     }
     try {
-      return new VosDdbPool(await vosPoolOpen({ dir: path.path, uuid: path.poolUuid, readOnly: !write }));
+      return new VosDdbPool(await vosPoolOpen({ dir: path.path, uuid: path.poolUuid, readOnly: !write, acceptsStaleData }));
     } catch (error) {
       if (isDaosError(error, 'NONEXIST')) throw new DaosError('INVAL', `${path.path} is not a pool shard`, { cause: error });
       throw error;

@@ -7,6 +7,7 @@ import { StaleDataError } from '@daos/bio/internal';
 
 import { vosPoolOpen, vosPoolRepair, vosPoolReplace } from '../../src/index.js';
 import { vosPoolDataFault } from '../../src/internal.js';
+import { IndexKey } from '../../src/layout/index_key.js';
 import { MIB, TestObject, TestPool, bytes } from '../fixture.js';
 
 const LARGE = 64 * 1024;
@@ -121,6 +122,11 @@ describe('an older copy of a data file', () => {
     await reopenWith(old);
     await expectLastWrite();
   });
+});
+
+it('reads the frozen row of a generation', async () => {
+  test.pool.store.umem.put(new IndexKey().assign(Buffer.from('0100', 'hex')), Buffer.from('011f71fb04cb4150000000000000', 'hex'));
+  await expect(test.reopen()).rejects.toThrow('lacks the writes up to 2009-02-13T23:31:30.123Z');
 });
 
 it.each([0, 100, MIB])('a data file that is truncated to %d bytes is refused', async (length) => {
