@@ -1,14 +1,13 @@
 import { existsSync } from 'node:fs';
 import { open } from 'node:fs/promises';
-import { dirname } from 'node:path';
 
 import { DaosError } from '@daos/common';
-import { Semaphore, syncFolder } from '@daos/gurt';
+import { Semaphore } from '@daos/gurt';
 
 import type { BlockIo, WriteRun } from '../block_io.js';
 import { openIo, type OpenIoOptions } from '../open_io.js';
 import { splitRun } from '../write_run.js';
-import { UNIT_BYTES, UnitState, blobMapDecode, unitCount, type BlobMap } from './blob_map.js';
+import { UNIT_BYTES, UnitState, blobMapEncode, unitCount, type BlobMap } from './blob_map.js';
 import type { BlobStore } from './blob_store.js';
 import { extentBytes, locate } from './extents.js';
 import type { RawDevice } from './raw_device.js';
@@ -36,12 +35,12 @@ export class BlobIo implements BlockIo {
     private map: BlobMap,
   ) {}
 
-  /** `path` is that of its map. A new blob exists from its first `resize` on. Throws as `openIo` and `BlobStore.openDevice`. */
+  /** `path` is that of its map. A new blob exists from its first `resize` on. Throws as `openIo` and `BlobStore.openMap`. */
   static async open(store: BlobStore, path: string, { create, access }: OpenIoOptions): Promise<BlobIo> {
     if (create && existsSync(path)) throw new DaosError('EXIST', `${path} already exists`);
-    const map = create ? EMPTY : await readDurably(path);
-    const device = await store.openDevice(map.generation);
+    const device = await store.openDevice();
     try {
+      const map = create ? EMPTY : await store.openMap(device, path);
       return new BlobIo(path, store, device, await openIo(device.path, { create: false, access, direct: true }), map);
     } catch (error) {
       await device.close();
@@ -142,22 +141,11 @@ export class BlobIo implements BlockIo {
     await this.device.zero(locate(extents, unit * UNIT_BYTES, UNIT_BYTES));
     const file = await open(this.path, 'r+');
     try {
-      await file.write(Uint8Array.of(UnitState.ZEROED), 0, 1, (await file.stat()).size - units.length + unit);
+      await file.write(Uint8Array.of(UnitState.ZEROED), 0, 1, blobMapEncode(this.map).length - units.length + unit);
       await file.datasync();
       units[unit] = UnitState.ZEROED;
     } finally {
       await file.close();
     }
-  }
-}
-
-/** A killed process may have left a change in the page cache. If a power loss reverted it, a unit with data would count as unused. */
-async function readDurably(path: string): Promise<BlobMap> {
-  const file = await open(path, 'r');
-  try {
-    await Promise.all([file.datasync(), syncFolder(dirname(path))]);
-    return blobMapDecode(await file.readFile(), path);
-  } finally {
-    await file.close();
   }
 }

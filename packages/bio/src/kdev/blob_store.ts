@@ -1,27 +1,40 @@
 import { existsSync } from 'node:fs';
 import { mkdir, open, readFile, readdir, rename } from 'node:fs/promises';
-import { basename, dirname, join, resolve } from 'node:path';
+import { basename, dirname, join, relative, resolve } from 'node:path';
 
-import { DaosError, isUuid, pause, type Uuid } from '@daos/common';
-import { replaceFile, syncFolder } from '@daos/gurt';
+import { DaosError, isDaosError, isNoRoom, isUuid, pause, type Uuid } from '@daos/common';
+import { getLogger, replaceFile, syncFolder } from '@daos/gurt';
 import { fileTryLock, replaceReserved } from '@daos/native/internal';
 
 import { ByteRanges, type ByteRange } from '../byte_ranges.js';
-import { blobMapDecode, blobMapEncode, type BlobMap } from './blob_map.js';
+import { StaleDataError } from '../stale_data.js';
+import { BlobCatalog, ignoreMissing, type CatalogEntry } from './blob_catalog.js';
+import { blobMapDecode, blobMapEncode, blobMapRebuilt, type BlobMap } from './blob_map.js';
+import { checkHolds, labelRaised } from './device_age.js';
 import { extentBytes, locate } from './extents.js';
 import { CLUSTER_BYTES, RawDevice, withDevice, type DeviceLabel } from './raw_device.js';
-import { recordDecode, recordEncode } from './record.js';
+import { recordDecode, recordEncode, unlessDamaged } from './record.js';
 
 const STORES = 'kdev';
 const STATE_FILE = 'block_device';
 const MAGIC = 'DAOSSTOR';
+const CATALOG_FILE = 'catalog';
+const CATALOG_MAGIC = 'DAOSCTLG';
 const LOCK_RETRY_MS = 2;
+/** Twice the time after which a device that does not respond is faulty. */
+const LOCK_WAIT_MS_MAX = 60_000;
 
 interface StoreState {
   /** Where the device was last seen. Its label is checked at every open. */
   readonly path: string;
   /** Never below the label's. */
   readonly generation: number;
+}
+
+/** A second copy of all other files of the store. */
+interface CatalogFile {
+  readonly state: StoreState;
+  readonly blobs: readonly CatalogEntry[];
 }
 
 export interface DeviceSpace {
@@ -62,37 +75,61 @@ export class BlobStore {
   }
 
   get exists(): boolean {
-    return existsSync(this.statePath);
+    return existsSync(this.statePath) || existsSync(this.catalogPath);
   }
 
   async create(path: string, generation: number): Promise<void> {
     await mkdir(this.directory, { recursive: true, mode: 0o700 });
-    await this.writeState({ path, generation });
+    await this.save({ path, generation }, []);
     await syncFolder(dirname(this.directory));
     await syncFolder(dirname(dirname(this.directory)));
   }
 
-  /** Records the device's current path. Throws as `openDevice`. */
+  /** Records the device's current path, and renews the copies of its label and maps. No blob may be open. Throws as `openDevice`. */
   found(device: RawDevice): Promise<void> {
     return this.locked(async () => {
-      const state = await this.readState();
-      await this.labelOf(device, state);
-      await this.writeState({ ...state, path: device.path });
+      const { state, catalog } = await this.load();
+      await device.repairLabel(await this.labelOf(device, state));
+      await catalog.refresh(() => true);
+      await this.save({ ...state, path: device.path }, catalog.entries);
     });
   }
 
-  /** DER_ID_MISMATCH when another device has its path, DER_DF_INVAL when it is older than `generationMin` or newer than this directory. */
-  openDevice(generationMin = 0): Promise<RawDevice> {
+  /** DER_ID_MISMATCH when another device has its path, DER_DF_INVAL when it is newer than this directory. */
+  openDevice(): Promise<RawDevice> {
     return this.locked(async () => {
-      const state = await this.readState();
+      const { state } = await this.load();
       const device = await RawDevice.open(state.path);
       try {
-        if ((await this.labelOf(device, state)).generation < generationMin) throw this.restoredAlone(device, 'older');
+        await this.labelOf(device, state);
         return device;
       } catch (error) {
         await device.close();
         throw error;
       }
+    });
+  }
+
+  /** Reads the map of a closed blob, and repairs it. Throws as `openDevice`, and a `StaleDataError` if the blob is not to be had. */
+  openMap(device: RawDevice, path: string): Promise<BlobMap> {
+    return this.locked(async () => {
+      const name = relative(this.directory, path);
+      const intact = await readDurably(path);
+      const { state, catalog } = await this.load();
+      const label = await this.labelOf(device, state);
+      if (!intact || !(await catalog.has(name)) || catalog.find(name)?.extents.length === 0) {
+        await catalog.refresh((other) => other === name);
+        await this.saveCatalog(state, catalog.entries);
+      }
+      const place = catalog.find(name);
+      if (!place?.extents.length) throw new StaleDataError(`the blob map ${path} and its copy are damaged: its shard has to be rebuilt`);
+      checkHolds(device, label, place, path);
+      if (intact) return intact;
+      const map = blobMapRebuilt(place);
+      getLogger('bio').warn(`repairing the blob map ${path}`);
+      // no unit of it is ever marked, so it also serves from memory
+      await this.writeMap(path, map, state, catalog).catch(ignoreFull);
+      return map;
     });
   }
 
@@ -104,11 +141,10 @@ export class BlobStore {
     mapWith: (added: ByteRange[], generation: number) => Promise<BlobMap>,
   ): Promise<BlobMap> {
     return this.locked(async () => {
-      const state = await this.readState();
+      const { state, catalog } = await this.load();
       const label = await this.labelOf(device, state);
-      const { maps, directories } = await this.scan();
-      if (maps.some(({ generation }) => generation > label.generation)) throw this.restoredAlone(device, 'older');
-      const free = freeRanges(device, maps);
+      const directories = await catalog.refresh();
+      const free = freeRanges(device, catalog);
       const wanted = Math.ceil(bytes / CLUSTER_BYTES) * CLUSTER_BYTES;
       if (extentBytes(free) < wanted) {
         throw new DaosError('NOSPACE', `${path} needs ${wanted} bytes of ${device.path}, ${extentBytes(free)} are free`);
@@ -116,44 +152,67 @@ export class BlobStore {
       // a deleted map must not return in a power loss when its space has been reused
       for (const directory of directories) await syncFolder(directory).catch(ignoreMissing);
       const generation = state.generation + 1;
-      await this.writeState({ ...state, generation });
-      await device.writeLabel({ ...label, generation });
+      await this.save({ ...state, generation }, catalog.entries);
+      await device.writeLabel(labelRaised(label, generation, catalog.entries));
       const map = await mapWith(locate(free, 0, wanted), generation);
-      await this.writeMap(path, map);
+      await this.writeMap(path, map, { ...state, generation }, catalog);
       return map;
     });
   }
 
   /** Stores a map whose extents the blob at `path` already has. */
   rewrite(path: string, map: BlobMap): Promise<void> {
-    return this.locked(() => this.writeMap(path, map));
+    return this.locked(async () => {
+      const { state, catalog } = await this.load();
+      await this.writeMap(path, map, state, catalog);
+    });
   }
 
   space(path: string): Promise<DeviceSpace> {
-    return withDevice(RawDevice.open(path), async (device) => ({
-      totalBytes: extentBytes([device.space]),
-      freeBytes: extentBytes(freeRanges(device, (await this.scan()).maps)),
-    }));
+    return withDevice(RawDevice.open(path), async (device) => {
+      const { catalog } = await this.load();
+      await catalog.refresh();
+      return { totalBytes: extentBytes([device.space]), freeBytes: extentBytes(freeRanges(device, catalog)) };
+    });
   }
 
   private get statePath(): string {
     return join(this.directory, STATE_FILE);
   }
 
-  private async readState(): Promise<StoreState> {
-    return recordDecode(MAGIC, await readFile(this.statePath), this.statePath).fields as StoreState;
+  private get catalogPath(): string {
+    return join(this.directory, CATALOG_FILE);
   }
 
-  private writeState(state: StoreState): Promise<void> {
-    return replaceReserved(this.statePath, recordEncode(MAGIC, state));
+  private async load(): Promise<{ state: StoreState; catalog: BlobCatalog }> {
+    const copy = await readRecord<CatalogFile>(CATALOG_MAGIC, this.catalogPath).catch(ignoreDamage);
+    const state = await readRecord<StoreState>(MAGIC, this.statePath).catch((error: unknown) => {
+      if (!copy) throw error;
+      ignoreDamage(error);
+      return copy.state;
+    });
+    const { generation } = state;
+    return { state, catalog: new BlobCatalog(this.directory, copy?.blobs ?? [], generation, copy?.state.generation === generation) };
   }
 
-  /** The draft is where `scan` does not look. */
-  private async writeMap(path: string, map: BlobMap): Promise<void> {
+  private async save(state: StoreState, blobs: readonly CatalogEntry[]): Promise<void> {
+    await replaceReserved(this.statePath, recordEncode(MAGIC, state));
+    await this.saveCatalog(state, blobs);
+  }
+
+  /** An outdated catalog is recognized, so a full disk need not keep a blob from opening. */
+  private async saveCatalog(state: StoreState, blobs: readonly CatalogEntry[]): Promise<void> {
+    await replaceReserved(this.catalogPath, recordEncode(CATALOG_MAGIC, { state, blobs } satisfies CatalogFile)).catch(ignoreFull);
+  }
+
+  /** The draft is where the catalog does not look. */
+  private async writeMap(path: string, map: BlobMap, state: StoreState, catalog: BlobCatalog): Promise<void> {
     const draft = join(this.directory, 'draft');
     await replaceFile(draft, blobMapEncode(map));
     await rename(draft, path);
     await syncFolder(dirname(path));
+    await catalog.set(relative(this.directory, path), map);
+    await this.saveCatalog(state, catalog.entries);
   }
 
   private async labelOf(device: RawDevice, { generation }: StoreState): Promise<DeviceLabel> {
@@ -161,32 +220,25 @@ export class BlobStore {
     if (label?.uuid !== this.uuid) {
       throw new DaosError('ID_MISMATCH', `${device.path} is no longer device ${this.uuid}: start its engine, which finds it by its label`);
     }
-    if (label.generation > generation) throw this.restoredAlone(device, 'newer');
-    return label;
+    if (label.generation <= generation) return label;
+    throw new DaosError(
+      'DF_INVAL',
+      `${device.path} is newer than its blob maps in ${this.directory}: restore both tiers from the same backup`,
+    );
   }
 
-  private restoredAlone({ path }: RawDevice, age: string): DaosError {
-    return new DaosError('DF_INVAL', `${path} is ${age} than its blob maps in ${this.directory}: restore both tiers from the same backup`);
-  }
-
-  /** Maps are renamed and deleted without the lock, so this is repeated until the names hold still. */
-  private async scan(): Promise<{ maps: BlobMap[]; directories: string[] }> {
-    for (;;) {
-      const { files, directories } = await listBelow(this.directory);
-      const maps: BlobMap[] = [];
-      for (const path of files) {
-        const bytes = await readFile(path).catch(ignoreMissing);
-        if (bytes) maps.push(blobMapDecode(bytes, path));
-      }
-      if (maps.length === files.length && (await listBelow(this.directory)).files.join() === files.join()) return { maps, directories };
-    }
-  }
-
-  /** Against other threads and processes. */
+  /** Against other threads and processes. DER_TIMEDOUT. */
   private async locked<T>(work: () => Promise<T>): Promise<T> {
+    const deadline = performance.now() + LOCK_WAIT_MS_MAX;
     const lock = await open(this.directory, 'r');
     try {
-      while (!fileTryLock(lock.fd)) await pause(LOCK_RETRY_MS);
+      while (!fileTryLock(lock.fd)) {
+        if (performance.now() >= deadline) {
+          const why = 'check that its device responds, and that no other program, such as ddb, is stopped';
+          throw new DaosError('TIMEDOUT', `${this.directory} has been locked for ${LOCK_WAIT_MS_MAX / 1000} s: ${why}`);
+        }
+        await pause(LOCK_RETRY_MS);
+      }
       return await work();
     } finally {
       await lock.close();
@@ -194,26 +246,43 @@ export class BlobStore {
   }
 }
 
-function freeRanges({ space }: RawDevice, maps: readonly BlobMap[]): ByteRange[] {
+function freeRanges({ space }: RawDevice, { entries, unknown: [unknown] }: BlobCatalog): ByteRange[] {
+  if (unknown !== undefined) {
+    throw new DaosError(
+      'DF_INVAL',
+      `the blob map ${unknown} and its copy are damaged: copy its pool's data if that has no redundancy, and restart the engine, which gives up the shard`,
+    );
+  }
   const free = new ByteRanges();
   free.add(space.start, space.end);
-  for (const { start, end } of maps.flatMap(({ extents }) => extents)) free.remove(start, end);
+  for (const { start, end } of entries.flatMap(({ extents }) => extents)) free.remove(start, end);
   return free.list();
 }
 
-/** The files of all subdirectories, and all directories with `root` last. */
-async function listBelow(root: string): Promise<{ files: string[]; directories: string[] }> {
-  const [files, directories] = [[] as string[], [root]];
-  for (const directory of directories) {
-    for (const entry of (await readdir(directory, { withFileTypes: true }).catch(ignoreMissing)) ?? []) {
-      if (entry.isDirectory()) directories.push(join(directory, entry.name));
-      else if (entry.isFile() && directory !== root) files.push(join(directory, entry.name));
-    }
-  }
-  return { files: files.sort(), directories: directories.reverse() };
+async function readRecord<T>(magic: string, path: string): Promise<T> {
+  return recordDecode(magic, await readFile(path), path).fields as T;
 }
 
-function ignoreMissing(error: unknown): undefined {
-  if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
-  throw error;
+/**
+ * Undefined when it is damaged. A killed process may have left a change in the page cache. If a power loss reverted it, a unit with data
+ * would count as unused.
+ */
+async function readDurably(path: string): Promise<BlobMap | undefined> {
+  const file = await open(path, 'r');
+  try {
+    await Promise.all([file.datasync(), syncFolder(dirname(path))]);
+    const bytes = await file.readFile().catch(ignoreDamage);
+    return bytes && unlessDamaged(() => blobMapDecode(bytes, path));
+  } finally {
+    await file.close();
+  }
+}
+
+function ignoreDamage(error: unknown): undefined {
+  const isUnreadable = (error as NodeJS.ErrnoException).code === 'EIO';
+  return isUnreadable || isDaosError(error, 'DF_INVAL', 'DF_INCOMPT') ? undefined : ignoreMissing(error);
+}
+
+function ignoreFull(error: unknown): void {
+  if (!isNoRoom(error)) throw error;
 }

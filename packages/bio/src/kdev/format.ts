@@ -1,16 +1,13 @@
 import { hostname } from 'node:os';
-import { promisify } from 'node:util';
 
 import { DaosError, isDaosError, uuidGenerate, type Uuid } from '@daos/common';
-import { errorMessage } from '@daos/gurt';
 
 import { BlobStore } from './blob_store.js';
 import { extentBytes } from './extents.js';
-import { CLUSTER_BYTES, type DeviceLabel, type RawDevice } from './raw_device.js';
+import { CLUSTER_BYTES, eraseLabelsCommand, type DeviceLabel, type RawDevice } from './raw_device.js';
+import { signatureOf } from './signature.js';
 
 const SPACE_BYTES_MIN = 16 * CLUSTER_BYTES;
-const BLKID_FOUND_NOTHING = 2;
-const BLKID_FOUND_SEVERAL = 8;
 
 export interface DeviceOwner {
   readonly systemName: string;
@@ -20,7 +17,7 @@ export interface DeviceOwner {
 /** Returns the label if it is the owner's, and undefined for a blank device. DER_EXIST for one that holds anything else. */
 export async function kdevCheckContent(device: RawDevice, owner: DeviceOwner): Promise<DeviceLabel | undefined> {
   const { path } = device;
-  const refusal = (what: string, erase = `dd if=/dev/zero of=${path} bs=4096 count=1 conv=fsync`): DaosError =>
+  const refusal = (what: string, erase = eraseLabelsCommand(path)): DaosError =>
     new DaosError('EXIST', `${what}: correct bdev_list, or give up its data with "${erase}"`);
   const signature = await signatureOf(path);
   if (signature !== undefined) throw refusal(`${path} holds ${signature}`, `wipefs --all ${path}`);
@@ -50,21 +47,4 @@ function engineName({ storageDir }: DeviceOwner): string {
 
 function isOwnedBy({ uuid, system, engine }: DeviceLabel, owner: DeviceOwner): boolean {
   return BlobStore.of(owner.storageDir, uuid).exists || (system === owner.systemName && engine === engineName(owner));
-}
-
-/** What util-linux recognizes on a device. */
-async function signatureOf(path: string): Promise<string | undefined> {
-  const { execFile } = await import('node:child_process');
-  const env = { PATH: `${process.env['PATH']}:/usr/sbin:/sbin` };
-  try {
-    const { stdout } = await promisify(execFile)('blkid', ['-p', '-o', 'export', path], { env });
-    const [table, type, usage] = ['PTTYPE', 'TYPE', 'USAGE'].map((name) => new RegExp(`^${name}=(.*)`, 'm').exec(stdout)?.[1]);
-    if (type !== undefined) return `${usage === 'filesystem' ? 'a file system' : 'a volume'} (${type})`;
-    return table && `a partition table (${table})`;
-  } catch (cause) {
-    const { code, stderr } = cause as { code?: unknown; stderr?: string };
-    if (code === BLKID_FOUND_NOTHING && !stderr) return undefined;
-    if (code === BLKID_FOUND_SEVERAL) return 'signatures of several file systems';
-    throw new DaosError('IO', `cannot check what ${path} holds with blkid, of util-linux: ${errorMessage(cause)}`, { cause });
-  }
 }

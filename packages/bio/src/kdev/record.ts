@@ -1,4 +1,4 @@
-import { DaosError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import { crc32c } from '@daos/native';
 
 /** A record is a magic of 8 bytes, three little-endian u32 (version, length of the body, its CRC-32C), and a body of JSON. */
@@ -17,6 +17,16 @@ export function recordEncode(magic: string, fields: object): Buffer {
 
 export function hasMagic(bytes: Buffer, magic: string): boolean {
   return bytes.toString('latin1', 0, magic.length) === magic;
+}
+
+/** Undefined when what is decoded is damaged. That includes its version, which the checksum does not cover. */
+export function unlessDamaged<T>(decode: () => T): T | undefined {
+  try {
+    return decode();
+  } catch (error) {
+    if (isDaosError(error, 'DF_INVAL', 'DF_INCOMPT')) return undefined;
+    throw error;
+  }
 }
 
 /** The record at the start of `bytes`, and where it ends. DER_DF_INCOMPT for an unknown version, DER_DF_INVAL for damage. */

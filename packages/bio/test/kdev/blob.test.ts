@@ -1,16 +1,34 @@
 import { execFileSync, spawn } from 'node:child_process';
 import { once } from 'node:events';
-import { cpSync, mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import {
+  closeSync,
+  openSync,
+  statSync,
+  truncateSync,
+  utimesSync,
+  writeSync,
+  cpSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  renameSync,
+  rmSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 import { fileURLToPath } from 'node:url';
 
+import { jest } from '@jest/globals';
+
 import { seededRandom } from '@daos/gurt';
 import { HAS_LOOP_DEVICES, LoopDevice, seedsOf } from '@daos/gurt/testing';
+import { fileTryLock } from '@daos/native/internal';
 
 import { BioFile } from '../../src/index.js';
-import { BlobStore, RawDevice, kdevCheckContent, kdevFormat, withDevice } from '../../src/internal.js';
+import { BlobStore, RawDevice, StaleDataError, eraseLabelsCommand, kdevCheckContent, kdevFormat, withDevice } from '../../src/internal.js';
 import { blobMapDecode } from '../../src/kdev/blob_map.js';
 
 const MIB = 1024 * 1024;
@@ -30,6 +48,19 @@ const SEEDS = seedsOf('kdev/blob', 1);
   const freeBytes = async () => (await store.space(loop.path)).freeBytes;
   const put = (bytes: Uint8Array) => writeFileSync(loop.path, bytes, { flag: 'r+', flush: true });
   const create = async (name: string, bytes = MIB) => (await BioFile.create(blob(name), bytes)).close();
+
+  const restart = (): Promise<void> => exclusively((device) => store.found(device));
+
+  async function fill(name: string): Promise<void> {
+    const file = await BioFile.create(blob(name), MIB);
+    await Promise.all([file.write(0, [Buffer.alloc(BLOCK, name)]), file.flush()]);
+    await file.close();
+  }
+
+  async function expectFilled(name: string, text = name): Promise<void> {
+    const file = await BioFile.open(blob(name));
+    expect(Buffer.alloc(BLOCK, text).equals(await file.read(0, BLOCK).finally(() => file.close()))).toBe(true);
+  }
 
   async function format(): Promise<void> {
     store = await exclusively((device) => kdevFormat(device, owner()));
@@ -140,12 +171,15 @@ const SEEDS = seedsOf('kdev/blob', 1);
     await expect(BioFile.open(blob('first').replace('/scm/', '/backup/'))).rejects.toThrow(/is newer than its blob maps/);
     await exclusively((device) => device.writeLabel(label!));
     await expect(BioFile.open(blob('second'))).rejects.toThrow(/is older than its blob maps/);
-    await expect(create('third')).rejects.toThrow(/is older than its blob maps/);
+    await fill('third');
+    await fill('fourth');
+    await expectFilled('third');
+    await expect(BioFile.open(blob('second'))).rejects.toBeInstanceOf(StaleDataError);
     await exclusively((device) => kdevFormat(device, owner()));
     await expect(BioFile.open(blob('second'))).rejects.toMatchObject({ der: 'ID_MISMATCH' });
   });
 
-  it('notices every flipped bit and truncation of a map, and then allocates nothing', async () => {
+  it('notices every flipped bit and truncation of a map', async () => {
     await format();
     await create('one', 70 * MIB);
     const map = readFileSync(blob('one'));
@@ -154,8 +188,107 @@ const SEEDS = seedsOf('kdev/blob', 1);
       damaged[bit >> 3]! ^= 1 << (bit & 7);
       for (const bytes of [damaged, map.subarray(0, bit >> 3)]) expect(() => blobMapDecode(bytes, 'map')).toThrow(/DER_DF_IN/);
     }
-    writeFileSync(blob('one'), map.subarray(1));
-    await expect(create('two')).rejects.toThrow(`${blob('one')} is damaged`);
+  });
+
+  it.each(SEEDS)('repairs any one file of its store, and allocates beside it: seed %d', async (seed) => {
+    const random = seededRandom(seed + sectorBytes);
+    const flipped = (bytes: Buffer, at: number): Buffer => bytes.fill(bytes[at]! ^ (1 << random.below(8)), at, at + 1);
+    const damages: ((bytes: Buffer) => Uint8Array)[] = [
+      (bytes) => flipped(bytes, bytes.length - 1),
+      (bytes) => flipped(bytes, random.below(bytes.length)),
+      (bytes) => bytes.subarray(0, random.below(bytes.length)),
+      (bytes) => random.bytes(bytes.length),
+    ];
+    await format();
+    await fill('one');
+    const map = readFileSync(blob('one'));
+    for (const [round, damage] of damages.entries()) {
+      for (const name of ['../catalog', '../block_device', 'one']) {
+        writeFileSync(blob(name), damage(readFileSync(blob(name))));
+        await restart();
+      }
+      await fill(`beside-${round}`);
+      await expectFilled('one');
+      expect(readFileSync(blob('one'))).toEqual(map);
+    }
+  });
+
+  it('finds the copy of a map that was renamed over another, or restored', async () => {
+    await format();
+    await fill('old');
+    await fill('new');
+    renameSync(blob('new'), blob('old'));
+    truncateSync(blob('old'));
+    await expectFilled('old', 'new');
+    renameSync(join(work, 'scm'), join(work, 'backup'));
+    cpSync(join(work, 'backup'), join(work, 'scm'), { recursive: true });
+    truncateSync(blob('old'));
+    await expectFilled('old', 'new');
+  });
+
+  it('loses only the blob whose map and copy are damaged, and reuses its space when it cannot be open', async () => {
+    await format();
+    await fill('lost');
+    await fill('kept');
+    const map = readFileSync(blob('lost'));
+    for (const name of ['lost', '../catalog']) truncateSync(blob(name));
+    await expectFilled('kept');
+    await expect(create('new')).rejects.toThrow(`${blob('lost')} and its copy are damaged`);
+    await restart();
+    await fill('new');
+    await expectFilled('kept');
+    writeFileSync(blob('lost'), map);
+    await expect(BioFile.open(blob('lost'))).rejects.toBeInstanceOf(StaleDataError);
+  });
+
+  it('repairs either label, but not over the format of another program', async () => {
+    await format();
+    await fill('one');
+    for (const [offset, bytes] of [
+      [30, 1],
+      [7 * MIB, MIB],
+      [0, MIB],
+      [7 * MIB + 8, 1],
+      [8, 1],
+    ] as const) {
+      const fd = openSync(loop.path, 'r+');
+      writeSync(fd, Buffer.alloc(bytes), 0, bytes, offset);
+      closeSync(fd);
+      await restart();
+    }
+    await expectFilled('one');
+    execFileSync('mkswap', ['-q', loop.path]);
+    await expect(restart()).rejects.toThrow('now holds a volume (swap)');
+    execFileSync('sh', ['-c', `${eraseLabelsCommand(loop.path)} status=none`]);
+    expect(await check()).toBeUndefined();
+  });
+
+  it('refuses the blobs that reach beyond its end', async () => {
+    await format();
+    await fill('whole');
+    await create('long', 70 * MIB);
+    truncateSync(join(work, 'image'), 40 * MIB);
+    execFileSync('losetup', ['--set-capacity', loop.path]);
+    await expect(BioFile.open(blob('long'))).rejects.toBeInstanceOf(StaleDataError);
+    await expectFilled('whole');
+  });
+
+  it('allocates without reading other maps', async () => {
+    await format();
+    await create('one');
+    utimesSync(blob('one'), 0, 0);
+    await create('two');
+    expect(statSync(blob('one')).atimeMs).toBe(0);
+  });
+
+  it('stops waiting for a lock that is never released', async () => {
+    await format();
+    const fd = openSync(store.directory, 'r');
+    fileTryLock(fd);
+    let nowMs = 0;
+    const clock = jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += 10_000));
+    await expect(create('one').finally(() => clock.mockRestore())).rejects.toMatchObject({ der: 'TIMEDOUT' });
+    closeSync(fd);
   });
 
   it('reports I/O errors when it is unplugged', async () => {
@@ -167,12 +300,18 @@ const SEEDS = seedsOf('kdev/blob', 1);
     await file.close();
   });
 
-  it('opens the frozen sample of version 1', async () => {
-    execFileSync('tar', ['-xzf', fileURLToPath(new URL('../../../test/kdev/version_1.tar.gz', import.meta.url)), '-C', work]);
+  it.each(['version_1', 'second_copies'])('opens the frozen sample %s, and repairs it', async (sample) => {
+    execFileSync('tar', ['-xzf', fileURLToPath(new URL(`../../../test/kdev/${sample}.tar.gz`, import.meta.url)), '-C', work]);
     put(readFileSync(join(work, 'sample')));
     [store] = (await BlobStore.list(join(work, 'scm'))) as [BlobStore];
-    await exclusively((device) => store.found(device));
+    // the start of an engine adds the copies
+    if (sample === 'version_1') await restart();
+    put(Buffer.alloc(BLOCK));
+    for (const name of ['other', '../block_device']) truncateSync(blob(name));
+    await restart();
+    await (await BioFile.open(blob('other'))).close();
     const file = await BioFile.open(blob('grown'));
+    expect(file.generation).toBe(sample === 'version_1' ? 0 : 1_234_567_890_123);
     const expected = Buffer.alloc(70 * MIB).fill('across two extents', MIB, 3 * MIB);
     expect(expected.equals(await file.read(0, file.capacityBytes))).toBe(true);
     await file.close();

@@ -3,7 +3,16 @@ import { open, rm, statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { deviceFolderFormat, deviceFolderRead } from '@daos/bio';
-import { BlobStore, RawDevice, kdevCheckContent, kdevFormat, withDevice, type DeviceOwner, type DeviceSpace } from '@daos/bio/internal';
+import {
+  BlobStore,
+  RawDevice,
+  eraseLabelsCommand,
+  kdevCheckContent,
+  kdevFormat,
+  withDevice,
+  type DeviceOwner,
+  type DeviceSpace,
+} from '@daos/bio/internal';
 import { DaosError, uuidGenerate, type Uuid } from '@daos/common';
 
 /** A device that has been found, of either class. */
@@ -77,7 +86,7 @@ class BlockDevice implements DataDevice {
   }
 
   get howToErase(): string {
-    return `run "dd if=/dev/zero of=${this.path} bs=4096 count=1 conv=fsync"`;
+    return `run "${eraseLabelsCommand(this.path)}"`;
   }
 
   async claim(): Promise<void> {
