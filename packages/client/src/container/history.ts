@@ -1,6 +1,6 @@
 // What rollbacks, diffs and incremental backups need beyond the interface `Container`.
-import type { Epoch, ObjectId } from '@daos/common';
-import { dcContBeginRewrite, dcContEndRewrite, type DcCont } from '@daos/container/dc';
+import { DaosError, type Epoch, type ObjectId } from '@daos/common';
+import { dcContAbortRewrite, dcContBeginRewrite, dcContEndRewrite, type DcCont } from '@daos/container/dc';
 import { assert } from '@daos/gurt';
 import {
   dcObjLife,
@@ -14,6 +14,9 @@ import {
 
 import { ClientContainer } from './container.js';
 import type { Container } from './container_types.js';
+
+/** A client waits this long for an undo that makes no progress. That covers the exclusion of a failed rank. */
+const UNDO_STALLED_MS = 90_000;
 
 /** See `dcObjListChanges`. `until`: a snapshot, or undefined for the present. */
 export async function listChanges(
@@ -69,6 +72,28 @@ export async function settleRewrite(container: Container): Promise<void> {
 /** Shows all modifications since `beginRewrite` at once. With a name, it also takes a snapshot of them. */
 export function endRewrite(container: Container, name?: string): Promise<void> {
   return dcContEndRewrite(dcOf(container), name);
+}
+
+/**
+ * Undoes the rewrite whose snapshot is `stable`, or with 0 the one that this handle owns. It needs no free space. Returns that snapshot,
+ * which stays, or undefined if there is no such rewrite. `force` evicts its owner; otherwise that fails it with DER_BUSY.
+ * After DER_INPROGRESS the servers complete it by themselves. DER_UNREG if one of them is older than 0.7.0.
+ */
+export async function abortRewrite(
+  container: Container,
+  stable: Epoch,
+  { force = false }: { readonly force?: boolean } = {},
+): Promise<Epoch | undefined> {
+  const dc = dcOf(container);
+  await dcObjSettleFailed(dc);
+  const first = await dcContAbortRewrite(dc, stable, force);
+  let progressMs = performance.now();
+  for (let status = first; status.isPending; status = await dcContAbortRewrite(dc, first.stable, force)) {
+    if (status.failure === undefined) progressMs = performance.now();
+    if (performance.now() - progressMs < UNDO_STALLED_MS) continue;
+    throw new DaosError('INPROGRESS', `the servers complete the undo once all targets respond or are excluded: ${status.failure}`);
+  }
+  return first.stable > 0n ? first.stable : undefined;
 }
 
 function dcOf(container: Container): DcCont {
