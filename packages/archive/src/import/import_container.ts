@@ -8,6 +8,7 @@ import { superblockOf, type ArchiveRecord, type ContainerRecord, type EndRecord,
 import type { Destination, ImportOptions, Importer } from './importer.js';
 import { Increment } from './increment.js';
 import { NewContainer } from './new_container.js';
+import { withSpaceAdvice } from './rewrite.js';
 
 /** Attributes that the S3 gateway seals for one container. */
 const S3_GRANTS = ['s3.policy', 's3.acl', 's3.lifecycle'];
@@ -46,7 +47,7 @@ export async function importContainer(
     return { ...destination, end: state.end };
   } catch (error) {
     await state.importer?.discard();
-    throw error;
+    throw state.importer instanceof Increment ? withSpaceAdvice(error, 'the increment') : error;
   }
 }
 

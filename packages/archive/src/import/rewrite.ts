@@ -1,13 +1,13 @@
 import type { Container } from '@daos/client';
-import { beginRewrite, checkChangeLog, endRewrite, listChanges, settleRewrite } from '@daos/client/internal';
-import type { Epoch, ObjectId } from '@daos/common';
-import { ContextError, describeError } from '@daos/control';
+import { abortRewrite, beginRewrite, checkChangeLog, endRewrite, listChanges, settleRewrite } from '@daos/client/internal';
+import { isDaosError, type Epoch, type ObjectId } from '@daos/common';
+import { ContextError, describeError, rootCause } from '@daos/control';
 import { checkSnapshots } from '@daos/dfs/internal';
 
 import { exportChanges } from '../export/export_changes.js';
 import { FailureScope } from '../failure_scope.js';
 import { superblockOf, type ObjectRecord, type Progress } from '../records.js';
-import { explain } from '../refusal.js';
+import { explain, refusal } from '../refusal.js';
 import { ObjectWriter } from './object_writer.js';
 import { undoName } from './snapshot_names.js';
 
@@ -19,17 +19,33 @@ export interface RollbackOptions {
   readonly progress: Progress;
 }
 
-/** Gives all objects the state of a snapshot, atomically. Returns a snapshot of the state before. */
+/**
+ * Gives all objects the state of a snapshot, atomically. Returns a snapshot of the state before. With the snapshot of an interrupted
+ * rollback or restore, it undoes that, needs no space, and returns the same snapshot.
+ */
 export async function rollbackContainer(container: Container, snapshot: Epoch, options: RollbackOptions): Promise<Epoch> {
+  const undone = await abortRewrite(container, snapshot, options).catch((error: unknown) =>
+    isDaosError(error, 'UNREG') ? undefined : explain(error),
+  );
+  if (undone !== undefined) return undone;
   const rewrite = await Rewrite.begin(container, 'rollback', options.force ? 'evict' : 'refuse');
   try {
     await rewrite.revert(snapshot, options.signal, options.progress);
   } catch (error) {
     await rewrite.abort(options.notice);
-    throw error;
+    throw withSpaceAdvice(error, 'the data of the snapshot');
   }
   await rewrite.commit();
   return rewrite.stable;
+}
+
+/** Adds to a lack of space why a rewrite needs so much. Other errors are returned as they are. */
+export function withSpaceAdvice(error: unknown, data: string): unknown {
+  const cause = rootCause(error);
+  if (!isDaosError(cause, 'NOSPACE', 'QUOTA_LIMIT')) return error;
+  const subject = `${data} does not fit (what it replaces is kept until the end, in a snapshot)`;
+  if (cause.der === 'QUOTA_LIMIT') return refusal(cause.der, `${subject}; with the part that was written, ${cause.detail}`);
+  return refusal(cause.der, `${subject}: ${cause.detail}; free space in the pool or on its disks, or have it grown (dmg pool resize)`);
 }
 
 /** Modifications of a container that other clients see all at once or never. Until then they read the snapshot `stable`. */
@@ -47,7 +63,11 @@ export class Rewrite {
     const superblock = superblockOf(Object.fromEntries(props.map(({ name, value }) => [name, value])));
     // Without a change log on every target, nothing could be undone.
     await checkChangeLog(container);
-    const { stable, isResumed } = await beginRewrite(container, undoName(operation), otherWriters).catch(explain);
+    const { stable, isResumed } = await beginRewrite(container, undoName(operation), otherWriters).catch(async (error: unknown) => {
+      // It may have stopped the other writers already. If this fails too, closing the handle or health's advice ends that.
+      await abortRewrite(container, 0n).catch(() => undefined);
+      return explain(error);
+    });
     return new Rewrite(container, superblock, stable, isResumed);
   }
 
@@ -73,25 +93,36 @@ export class Rewrite {
     await scope.run(work).finally(() => writer.settled());
   }
 
-  /** With a name, it also takes a snapshot of the result. Do not abort after a failure: the commit may still take effect. */
-  commit(name?: string): Promise<void> {
-    return endRewrite(this.container, name).catch((error: unknown) => {
-      throw new ContextError('the last step has failed, or its reply was lost; repeat the command', error);
-    });
+  /** With a name, it also takes a snapshot of the result. After a failure it aborts, unless the commit has taken effect. */
+  async commit(name?: string): Promise<void> {
+    const { container, stable } = this;
+    try {
+      await endRewrite(container, name);
+    } catch (error) {
+      const undone = await abortRewrite(container, stable).catch(() => undefined);
+      if (undone === undefined) throw new ContextError('the last step has failed, or its reply was lost; repeat the command', error);
+      await dropSnapshot(container, stable, () => undefined);
+      explain(error);
+    }
   }
 
   /** Undoes the modifications, and reports if it cannot. The caller has no request in flight. */
   async abort(notice: (text: string) => void): Promise<void> {
     const { container, stable } = this;
     try {
-      await settleRewrite(container);
-      await this.revert(stable, new AbortController().signal);
-      await this.commit();
+      await abortRewrite(container, stable).catch((error: unknown) => (isDaosError(error, 'UNREG') ? this.writeBack() : explain(error)));
     } catch (error) {
-      const remedy = `repeat the command, or run: daos container rollback POOL ${container.label ?? container.uuid} --epc 0x${stable.toString(16)}`;
-      return notice(`the container shows its earlier state, and stays read-only (${describeError(error)}); ${remedy}`);
+      const remedy = `run: daos container rollback POOL ${container.label ?? container.uuid} --epc 0x${stable.toString(16)}`;
+      return notice(`the container shows its earlier state, and is still read-only (${describeError(error)}); ${remedy}`);
     }
     await dropSnapshot(container, stable, notice);
+  }
+
+  /** Engines before 0.7.0 cannot discard epochs, so the earlier state is written again. */
+  private async writeBack(): Promise<void> {
+    await settleRewrite(this.container);
+    await this.revert(this.stable, new AbortController().signal);
+    await endRewrite(this.container);
   }
 }
 

@@ -26,7 +26,8 @@ export async function run(context: VerbContext): Promise<VerbResult> {
       ).catch(failOrInterrupt(context, `failed to roll back container ${target.name}`, 'rollback interrupted; the container is unchanged'));
       const name = (await container.snapshots()).find((snapshot) => snapshot.epoch === undo)?.name ?? '';
       context.io.print(`Successfully rolled back container ${target.name} to snapshot ${epochText(epoch)} (${totalsText(progress)})\n`);
-      context.io.print(`To undo that, run: daos container rollback ${target.pool} ${target.container} --snap ${name}\n`);
+      if (undo === epoch) context.io.print('The interrupted rollback or restore is undone, and the container is writable\n');
+      else context.io.print(`To undo that, run: daos container rollback ${target.pool} ${target.container} --snap ${name}\n`);
       return { json: { epoch, undo_epoch: undo, undo_snapshot: name, objects: progress.objects, bytes: progress.bytes } };
     },
     'rw',
