@@ -193,7 +193,7 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   readonly handleId?: Uuid;
   /**
    * Present when the pool reconnects. A rollback or an incremental restore changes `id`: drop in `onChange` what you have cached or planned.
-   * A modification that was under way fails with DER_STALE. Without it, modifications fail with DER_NO_PERM until you open the container again.
+   * A modification that was under way fails with DER_STALE. Without it, modifications fail with DER_NO_HDL until you open the container again.
    */
   readonly generation?: Pick<NonNullable<DcCont['generation']>, 'id' | 'signal' | 'onChange' | 'check'> | undefined;
   /**

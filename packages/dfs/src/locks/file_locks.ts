@@ -285,7 +285,7 @@ export class FileLocks {
       } catch (error) {
         if (!isKept() || isDaosError(error, 'NO_HDL')) return;
         // During a rollback, or with a handle that one has left read-only.
-        if (isDfsError(error, 'EBUSY', 'EPERM')) await pause(RETRY_MS);
+        if (isDfsError(error) && isDaosError(error.cause, 'BUSY', 'NO_HDL')) await pause(RETRY_MS);
         else log.warn(`file locks: ${String(error)}`);
         readAt = 0;
       }

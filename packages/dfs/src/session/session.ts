@@ -124,7 +124,7 @@ export class Session {
       if (count > 0n) await this.object.punchDkey(undefined, dkey);
     } catch (error) {
       // A rollback is or was in the way. The next client that meets the record removes it.
-      if (!isDaosError(error, 'BUSY', 'STALE', 'NO_PERM')) throw error;
+      if (!isDaosError(error, 'BUSY', 'STALE', 'NO_HDL')) throw error;
     }
   }
 

@@ -264,7 +264,9 @@ export class ObjTarget {
 
   private writable(handle: DsContHandle, head: ObjHead): Admitted {
     this.check(handle, head, handle.canWrite, 'writing');
-    if (handle.standing === 'readOnly') throw generationRefusal(head.container, handle.standing);
+    if (handle.standing === 'readOnly') {
+      throw generationRefusal(head.container, handle.standing, (head.flags & (ObjFlag.IN_SESSION | ObjFlag.LEASED)) !== 0);
+    }
     if (handle.frozenBy) throw rewriteRefusal(head.container, handle.frozenBy);
     if (handle.isPoolReadOnly) {
       throw new DaosError('NO_PERM', `pool ${head.pool} does not accept writes while it has the property reintegration:no_data_sync`);

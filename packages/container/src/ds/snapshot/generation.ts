@@ -42,9 +42,10 @@ export function standingOf(tx: RdbTx, record: ContHandleRecord): Standing {
   return reconnects(record) ? 'replaceable' : 'readOnly';
 }
 
-export function generationRefusal(container: Uuid, standing: Exclude<Standing, 'current'>): DaosError {
+/** DER_NO_HDL, as after an eviction. A mount would keep a change that `mayBeBuffered` and retry it for good; DER_NO_PERM makes it report the loss. */
+export function generationRefusal(container: Uuid, standing: Exclude<Standing, 'current'>, mayBeBuffered = false): DaosError {
   const detail = `container ${container} was rolled back or restored since this client opened it; open or mount it again`;
-  return new DaosError(standing === 'replaceable' ? 'NO_HDL' : 'NO_PERM', detail);
+  return new DaosError(standing === 'readOnly' && mayBeBuffered ? 'NO_PERM' : 'NO_HDL', detail);
 }
 
 function reconnects({ flags }: ContHandleRecord): boolean {
