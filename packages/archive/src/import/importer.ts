@@ -23,7 +23,7 @@ export interface ImportOptions {
   /** Both are called with the new container, while it is empty. */
   readonly admit?: (container: Container) => Promise<void>;
   readonly translation?: (container: Container) => Promise<Translation>;
-  /** An increment rolls a container back that has changed since its base, and evicts the writers. */
+  /** An increment rolls a container back that has changed since its base. */
   readonly force?: boolean;
   /** Leaves out the akeys without a value, except those of files. Archives before version 3 do not say which of them are arrays. */
   readonly skipsEmpty?: boolean;

@@ -12,7 +12,7 @@ import { ObjectWriter } from './object_writer.js';
 import { undoName } from './snapshot_names.js';
 
 export interface RollbackOptions {
-  /** Evicts the other handles that may write. Otherwise they fail it with DER_BUSY. */
+  /** Goes ahead beside other handles that may write. Otherwise they fail it with DER_BUSY. */
   readonly force: boolean;
   readonly signal: AbortSignal;
   readonly notice: (text: string) => void;
