@@ -77,9 +77,10 @@ export class Administrator implements Disposable {
   }
 
   async format(): Promise<void> {
-    const { errors } = await storageFormat(this.client);
-    const failed = errors.entries()[0];
-    if (failed) throw new Error(`formatting the storage failed: ${failed.text}`);
+    const { answers, errors } = await storageFormat(this.client);
+    const refused = answers.flatMap(({ response }) => [...response.mrets, ...response.crets]).find(({ state }) => state?.error)?.state;
+    const failure = errors.entries()[0]?.text ?? (refused && [refused.error, refused.info].filter(Boolean).join(': '));
+    if (failure) throw new Error(`formatting the storage failed: ${failure}`);
   }
 
   /** Waits until so many ranks have joined. Throws when one of the engines has failed for good. */
