@@ -264,6 +264,16 @@ export const CONT_TGT_DESTROY = defineRpc({
   reply: {},
 });
 
+/** As `CONT_TGT_DESTROY`. `isPartial`: the targets of a faulty device were left out, and still have their shards. */
+export const CONT_TGT_REMOVE = defineRpc({
+  ...cont,
+  name: 'CONT_TGT_REMOVE',
+  index: 140,
+  callers: 'servers',
+  request: { pool: f.uuid, container: f.uuid },
+  reply: { isPartial: f.bool },
+});
+
 /** Server to server: a snapshot is being taken at an epoch. Answered when nothing is written below it any more. */
 export const CONT_TGT_SNAPSHOT_NOTIFY = defineRpc({
   ...cont,

@@ -18,6 +18,7 @@ import {
   CONT_TGT_DESTROY,
   CONT_TGT_DISCARD,
   CONT_TGT_OPEN,
+  CONT_TGT_REMOVE,
   CONT_TGT_QUIESCE,
   CONT_TGT_REWRITE,
   CONT_TGT_SNAPSHOT_DELETED,
@@ -96,8 +97,16 @@ export class ContRanks implements ContServiceHost {
 
   async destroy(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<number[]> {
     const alive = this.alive(ranks);
-    const left = await this.allPresent(alive, (rank) => this.one(rank, CONT_TGT_DESTROY, { pool, container }));
-    return ranks.filter((rank) => !alive.includes(rank) || left.includes(rank));
+    const input = { pool, container };
+    const partial: number[] = [];
+    const left = await this.allPresent(alive, async (rank) => {
+      const { isPartial } = await orEarlier(this.one(rank, CONT_TGT_REMOVE, input), async () => {
+        await this.one(rank, CONT_TGT_DESTROY, input);
+        return { isPartial: false };
+      });
+      if (isPartial) partial.push(rank);
+    });
+    return ranks.filter((rank) => !alive.includes(rank) || left.includes(rank) || partial.includes(rank));
   }
 
   async usage(targets: ReadonlyMap<number, readonly number[]>, request: Omit<UsageRequest, 'targets'>): Promise<UsageReport[]> {

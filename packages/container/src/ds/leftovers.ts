@@ -12,9 +12,9 @@ const BATCH = 8;
 const log = getLogger('cont');
 
 /**
- * Shards of destroyed containers on ranks that were away, or out of the pool, when the containers were destroyed.
+ * Shards of destroyed containers on ranks that were away, out of the pool, or had a faulty device when the containers were destroyed.
  * 1. The destroy records the ranks, durably, before the container's metadata goes.
- * 2. Whoever leads tells the ranks that are members of the system: when it begins to lead, and when ranks come back.
+ * 2. Whoever leads tells the ranks that are members of the system: when it begins to lead, and when ranks or targets come back.
  * 3. What a rank has removed is crossed off. Until then no container can be made with that UUID: it would find the old data.
  */
 export class ContLeftovers {
@@ -73,7 +73,7 @@ export class ContLeftovers {
       const containers = await this.pool.read((tx) => firstOf(tx, rank));
       if (containers.length === 0) return;
       const away = await Promise.all(containers.map((container) => this.host.destroy([rank], this.pool.uuid, container)));
-      // it went again
+      // it went again, or its device is still faulty
       if (away.some(({ length }) => length > 0)) return;
       await this.pool.change(async (tx) => {
         for (const container of containers) tx.delete(leftoversPath(rank), uuidToBytes(container));

@@ -19,6 +19,7 @@ import {
   CONT_TGT_CLOSE,
   CONT_TGT_DESTROY,
   CONT_TGT_OPEN,
+  CONT_TGT_REMOVE,
   CONT_TGT_REWRITE,
   CONT_TGT_SNAPSHOT_DELETED,
   CONT_TGT_SNAPSHOT_NOTIFY,
@@ -82,6 +83,12 @@ function serveNotices(system: PoolSystem): void {
   relay(CONT_TGT_DESTROY, ContTargetOp.DESTROY);
   relay(CONT_TGT_SNAPSHOT_NOTIFY, ContTargetOp.SNAPSHOT_TAKEN);
   relay(CONT_TGT_SNAPSHOT_DELETED, ContTargetOp.SNAPSHOT_DELETED);
+  caller.handle(CONT_TGT_REMOVE, async (request) => {
+    checkServer(CONT_TGT_REMOVE.name, request);
+    const targets = system.targetsOf(request.input.pool);
+    await xs.onTargets(ContTargetOp.DESTROY, request.input, targets);
+    return { output: { isPartial: targets.length < xs.engine.targetCount } };
+  });
 }
 
 /** A target that does not know a handle has its leader asked. */

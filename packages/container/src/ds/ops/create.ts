@@ -66,7 +66,7 @@ function checkFree(service: ContService, tx: RdbTx, container: Uuid, label: stri
   if (!tx.exists(contPath(container))) {
     if (owner) throw new DaosError('EXIST', `pool ${service.pool.uuid} already has a container "${label}"`);
     if (service.leftovers.has(tx, container))
-      throw new DaosError('CONT_DESTROYING', `container ${container} was destroyed; ranks that are down still hold its data`);
+      throw new DaosError('CONT_DESTROYING', `container ${container} was destroyed; ranks or devices that are down still hold its data`);
     return;
   }
   if (label === undefined || contLabel(tx, container) === label) throw new DaosError('EXIST', `container ${container} already exists`);
