@@ -14,7 +14,7 @@ const MODULES = Object.entries({ mgmt: 'mgmt', pool: 'pool', container: 'cont', 
   ([name, module]) => ({ url: `@daos/${name}/ds`, exportName: `${module}Module` }),
 );
 /** An engine logs these for a bug of its own. */
-const BUG = /assertion failed|AssertionError|TypeError|RangeError|ReferenceError|has made no progress for \d+ ms/;
+const BUG = /assertion failed|AssertionError|TypeError|RangeError|ReferenceError|is not a function|has made no progress for \d+ ms/;
 
 /** The time, host and thread of a log line. All threads share the logger, which therefore names the wrong ones. */
 const LOG_ORIGIN = / [\d/]+ [\d:.]+ \S+ \S+\]/;

@@ -33,6 +33,10 @@ function syncCalls(files: SimFileSystem) {
     mkdirSync: (path: string, options?: object) => files.mkdir(path, options),
     renameSync: (from: string, to: string) => files.rename(from, to),
     rmSync: (path: string, options?: object) => files.remove(path, options),
+    rmdirSync: (path: string) => {
+      if (files.list(path).length > 0) throw systemError('ENOTEMPTY', path);
+      files.remove(path, { recursive: true });
+    },
     unlinkSync: (path: string) => files.remove(path),
     readdirSync: (path: string, { withFileTypes = false } = {}) =>
       files.list(path).map((name) => (withFileTypes ? { name, ...statSync(join(path, name)) } : name)),
@@ -117,6 +121,7 @@ export function fsPromisesModule(files: SimFileSystem): object {
     rename: request('write', sync.renameSync),
     link: request('write', (from: string, to: string) => files.link(from, to)),
     rm: request('write', sync.rmSync),
+    rmdir: request('write', sync.rmdirSync),
     unlink: request('write', sync.unlinkSync),
   };
 }

@@ -41,6 +41,7 @@ it.each(seedsOf('node/file_system', 5))('random calls succeed and fail as on a r
       (one) => one.readFileSync(a, 'hex'),
       (one) => one.readdirSync(a).sort().join(),
       (one) => one.renameSync(a, b),
+      (one) => one.rmdirSync(a),
       (one) => one.rmSync(a, { recursive }),
     ];
     const call = calls[random.below(calls.length)]!;

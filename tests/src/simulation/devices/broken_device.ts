@@ -151,16 +151,22 @@ export class BrokenDevice {
       else disks.shift()?.();
       const successor = (await this.list()).find(({ ctrlr }) => ctrlr?.pciAddr === path);
       if (!successor) throw new Error(`no device is listed at ${path}`);
-      if (isInterrupted) cluster.simulation.after(INTERRUPT_MS_MAX * cluster.simulation.random.next() ** 2, () => this.restart());
+      const crash = isInterrupted ? this.crashSoon() : undefined;
       isInterrupted = false;
       cluster.log(`dmg: replace ${faulty.uuid} with ${successor.uuid}`);
       admin.expectReturnOf(host.id);
       const request = { oldDevUuid: faulty.uuid, newDevUuid: successor.uuid };
-      await admin.callRank(host.id, MgmtMethod.DEV_REPLACE, [DevReplaceReq, request], DevManageResp);
+      await Promise.all([admin.callRank(host.id, MgmtMethod.DEV_REPLACE, [DevReplaceReq, request], DevManageResp), crash]);
     });
     // Errors that it has had may still make it faulty.
     if (!isReplaced) admin.suspectDisks.add(host.id);
     admin.deviceUnderRepair = undefined;
+  }
+
+  private async crashSoon(): Promise<never> {
+    await this.admin.sleep(INTERRUPT_MS_MAX * this.cluster.simulation.random.next() ** 2);
+    this.restart();
+    throw new Error('the engine has crashed');
   }
 
   private putBack(): void {
