@@ -6,3 +6,7 @@ export { vosShardOverwrite } from './migrate/import.js';
 export { forgetDkey as vosDkeyDiscard } from './migrate/renew.js';
 export { vosPoolDataFault, vosPoolExists, vosPoolShape, type ShardShape } from './shard/lost_data.js';
 export { MINOR_RESTATED } from './value/extent/extent_ref.js';
+export { vosDtxDissolve } from './migrate/dissolve.js';
+export { vosPartRepair } from './migrate/history.js';
+export { keyName } from './migrate/replacement.js';
+export { vosDetachedRemove, vosIndexDetach } from './shard/detached_index.js';

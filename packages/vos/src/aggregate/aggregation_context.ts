@@ -2,9 +2,10 @@ import { DaosError, type Epoch, type EpochRange } from '@daos/common';
 
 import type { Container } from '../container_state.js';
 import type { DtxView } from '../dtx/view.js';
-import type { AkeyHead } from '../layout/head.js';
+import type { AkeyHead, KeyPath } from '../layout/head.js';
 import type { LogState } from '../ilog/log_state.js';
 import type { MergeWindow } from '../contract/aggregate_options.js';
+import type { ValueRecord } from '../value/value_record.js';
 import type { Pacer } from './pacer.js';
 import type { AggregateCounts } from './statistics.js';
 import type { Path } from './path.js';
@@ -29,6 +30,8 @@ export interface AggregationContext {
   readonly window: MergeWindow;
   readonly outcome: Outcome;
   readonly counts: AggregateCounts;
+  /** Selects values that a discard leaves. */
+  readonly spares?: ((keys: KeyPath, record: ValueRecord) => boolean) | undefined;
 }
 
 /** What an aggregation could not do. */

@@ -33,6 +33,11 @@ interface Moment {
   readonly minor: number;
 }
 
+/** With `spares`, the caller waits for durability. */
+export interface DiscardOptions extends SliceOptions, Pick<AggregationContext, 'spares'> {
+  readonly keepsLogs?: boolean;
+}
+
 const NOTHING: Left = { isBusy: false, first: undefined };
 
 /**
@@ -46,13 +51,23 @@ export class Discard {
   constructor(
     private readonly container: Container,
     range: EpochRange,
-    options: SliceOptions,
+    private readonly options: DiscardOptions,
   ) {
     if (range.lo < 0n || range.lo > range.hi) throw new DaosError('INVAL', `cannot discard epochs ${range.lo} to ${range.hi}`);
     const pacer = new Pacer(container.store.umem, () => container.checkOpen(), options);
     const outcome = { isBusy: false, isOutOfSpace: false, checksumErrors: 0, contradictions: [] };
     const view = container.dtx.view(Intent.DISCARD);
-    this.work = { container, range, view, pacer, flags: 0, window: MERGE_WINDOW, outcome, counts: newAggregateCounts() };
+    this.work = {
+      container,
+      range,
+      view,
+      pacer,
+      flags: 0,
+      window: MERGE_WINDOW,
+      outcome,
+      counts: newAggregateCounts(),
+      spares: options.spares,
+    };
   }
 
   /** All objects. DER_BUSY beside another discard, or an aggregation of these epochs; DER_OP_CANCELED. */
@@ -67,7 +82,7 @@ export class Discard {
           if (work.pacer.spend('scan')) await work.pacer.pause();
         }
       }
-      await container.store.umem.durable();
+      if (!this.work.spares) await container.store.umem.durable();
     } finally {
       release();
     }
@@ -79,7 +94,7 @@ export class Discard {
     const release = container.exclusion.discardObject();
     try {
       await this.object(container.heads.findObject(container.no, oid));
-      await container.store.umem.durable();
+      if (!this.work.spares) await container.store.umem.durable();
     } finally {
       release();
     }
@@ -98,7 +113,7 @@ export class Discard {
           .find(({ epoch }) => epoch > this.work.range.hi)?.epoch;
         if (dkey) await this.level(new Path(container.heads, dkey, object), until);
       });
-      await container.store.umem.durable();
+      if (!this.work.spares) await container.store.umem.durable();
     } finally {
       release();
     }
@@ -156,15 +171,16 @@ export class Discard {
     if (!now) return { isBusy, first: undefined };
     const { version } = now.log;
     const newest = now.log.entries().findLast(({ epoch }) => isIn(range, epoch));
-    collapse(now.log, CollapseMode.DISCARD, range, NO_PUNCH, view);
-    if (left.first && newest && newest.updateMinor > newest.punchMinor) {
+    const { keepsLogs, spares } = this.options;
+    if (!keepsLogs) collapse(now.log, CollapseMode.DISCARD, range, NO_PUNCH, view);
+    if (!keepsLogs && left.first && newest && newest.updateMinor > newest.punchMinor) {
       const { epoch, minor } = left.first;
       now.log.merge({ epoch, updateMinor: Math.min(minor, MINOR_MAX), punchMinor: 0, owner: 0 });
     }
     if (now.log.version !== version) container.heads.modified(now);
     // what a transaction is writing right now stays
     if (now.log.entries().some(({ epoch }) => isIn(range, epoch))) isBusy = true;
-    if (now instanceof ObjectHead && !isBusy && isIn(range, now.maxWrite)) this.lowerMaxWrite(now);
+    if (now instanceof ObjectHead && !isBusy && !spares && isIn(range, now.maxWrite)) this.lowerMaxWrite(now);
     if (now.log.count === 0 && !isBusy) removeIfEmpty(container, path.keys);
     const first = now.log.entries().find(({ epoch, updateMinor, punchMinor }) => epoch > range.hi && updateMinor > punchMinor);
     return { isBusy, first: first && first.epoch < until ? { epoch: first.epoch, minor: first.updateMinor } : undefined };
@@ -173,7 +189,7 @@ export class Discard {
   /** Everything of the object, and no transaction that could be writing to it. */
   private isAllOf({ key }: ObjectHead): boolean {
     const { lo, hi } = this.work.range;
-    if (lo > 0n || hi < EPOCH_MAX) return false;
+    if (lo > 0n || hi < EPOCH_MAX || this.work.spares) return false;
     const object = unitOidDecode(key);
     for (const { isWide, oid } of this.container.dtx.open()) if (isWide || isSameOid(oid, object)) return false;
     return true;

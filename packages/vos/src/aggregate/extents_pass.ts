@@ -40,7 +40,7 @@ export async function discardArray(work: AggregationContext, path: Path): Promis
   const { extents, heads } = work.container.store;
   await eachRecord(work, path, (record, { head }) => {
     if (record.owner !== 0 && work.view.availability(record.owner, false) !== Availability.SHOWN) isBusy = true;
-    else if (extents.delete(head, record)) heads.modified(head);
+    else if (!work.spares?.(path.keys, record) && extents.delete(head, record)) heads.modified(head);
     return Promise.resolve();
   });
   return isBusy;

@@ -32,9 +32,10 @@ export async function aggregateSingle(work: AggregationContext, path: Path): Pro
 
 /** Removes all versions in the range that are not being written. True when some are. */
 export async function discardSingle(work: AggregationContext, path: Path): Promise<boolean> {
-  return eachVersion(work, path, ({ owner }) =>
-    owner === 0 || work.view.availability(owner, false) === Availability.SHOWN ? 'remove' : 'busy',
-  );
+  return eachVersion(work, path, (record) => {
+    if (record.owner !== 0 && work.view.availability(record.owner, false) !== Availability.SHOWN) return 'busy';
+    return work.spares?.(path.keys, record) ? 'keep' : 'remove';
+  });
 }
 
 async function eachVersion(

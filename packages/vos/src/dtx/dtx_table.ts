@@ -308,6 +308,15 @@ export class DtxTable implements OpenTransactions {
     return count;
   }
 
+  /** Makes the writes of a prepared transaction visible, and forgets it without an outcome. Does nothing for any other. */
+  dissolve(id: DtxId): void {
+    const dtx = this.find(id);
+    if (!dtx?.isPrepared || dtx.state === DtxState.ABORTED) return;
+    this.store.umem.touch();
+    for (const record of dtx.records) this.written.settle(dtx, record);
+    this.drop(dtx);
+  }
+
   /**
    * Aborts. DER_NO_PERM when it is committed; DER_NONEXIST when it is unknown, of another epoch, or of a newer
    * version of the pool map. A later try that has committed here must not keep an earlier one open on other targets.

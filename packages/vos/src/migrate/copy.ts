@@ -6,8 +6,9 @@ import { dtxIdText } from '../dtx/dtx_id.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
 import { vosShardMaxWrite, vosShardSince, type VosExported, type VosShardExport } from './export.js';
 import type { VosShardDigests, VosShardDigestsRequest } from './digests.js';
-import { vosShardImport, type InTurn } from './import.js';
+import { importPart, type InTurn } from './import.js';
 import { renew } from './renew.js';
+import { Replacement } from './replacement.js';
 
 /** An object that this shard is to have as another one has it. */
 export interface VosShardCopy {
@@ -15,7 +16,7 @@ export interface VosShardCopy {
   readonly flavours: KeyFlavours;
   /** All that was modified until then is copied. What is newer comes here by itself, as it does there. */
   readonly epoch: Epoch;
-  /** Until then the other shard surely has everything: what is here of that time goes first. Older than `epoch`. */
+  /** Until then the other shard surely has everything: what is here of that time goes first. With `epoch` itself, see `Replacement`. */
   readonly settled: Epoch;
   /** @deprecated The copy needs no clock. */
   now?(): Epoch;
@@ -68,19 +69,33 @@ async function copyOlder(container: VosContainer, copy: VosShardCopy): Promise<V
   const isHere = vosShardMaxWrite(container, oid) > 0n;
   const epr = { lo: 0n, hi: epoch };
   const total = { records: 0, bytes: 0 };
-  const copyAll = async (dkeys?: readonly Uint8Array[]): Promise<void> => {
-    const { records, bytes } = await copyRange(container, copy, dkeys ? { epr, dkeys } : { epr });
+  const copyAll = async (dkeys?: readonly Uint8Array[], replacement?: Replacement): Promise<void> => {
+    const { records, bytes } = await copyRange(container, copy, dkeys ? { epr, dkeys } : { epr }, replacement);
     total.records += records;
     total.bytes += bytes;
   };
-  const renewed = isHere &&
-    digests && { oid, flavours, epr, digests, copy: copyAll, patiently: <T>(work: () => Promise<T>) => patiently(copy, work) };
-  if (!renewed || !(await renew(container, renewed))) {
-    const hi = digests ? epoch : settled;
-    // mostly clients have begun to write it here since: a discard would find nothing, and keep them waiting
-    if (isHere && hi > 0n && vosShardSince(container, oid) <= hi) await patiently(copy, () => container.discard({ lo: 0n, hi }, oid));
-    await copyAll();
+  const replace = async (dkeys?: readonly Uint8Array[]): Promise<void> => {
+    const replacement = new Replacement(stateOf(container), { oid, flavours, epr, dkeys });
+    await patiently(copy, () => replacement.begin());
+    await copyAll(dkeys, replacement);
+    await patiently(copy, () => replacement.end());
+  };
+  if (isHere && (digests || settled >= epoch)) {
+    const renewal = digests && {
+      oid,
+      flavours,
+      epr,
+      digests,
+      copy: replace,
+      patiently: <T>(work: () => Promise<T>) => patiently(copy, work),
+    };
+    if (!renewal || !(await renew(container, renewal))) await replace();
+    return total;
   }
+  // mostly clients have begun to write it here since: a discard would find nothing, and keep them waiting
+  if (isHere && settled > 0n && vosShardSince(container, oid) <= settled)
+    await patiently(copy, () => container.discard({ lo: 0n, hi: settled }, oid));
+  await copyAll();
   return total;
 }
 
@@ -98,8 +113,10 @@ async function copyRange(
   container: VosContainer,
   copy: VosShardCopy,
   what: Pick<VosShardExport, 'epr' | 'dkeys' | 'withoutData'>,
+  replacement?: Replacement,
 ): Promise<VosCopied> {
-  const { oid, flavours } = copy;
+  const { oid, flavours, inTurn = (work) => work(), onDoubt } = copy;
+  const mode = { onDoubt, overwrites: replacement !== undefined };
   const read = (anchor?: Uint8Array): Promise<VosExported> =>
     patiently(copy, () => copy.read({ oid, flavours, ...what, ...(anchor && { anchor }) }));
   const total = { records: 0, bytes: 0 };
@@ -113,7 +130,9 @@ async function copyRange(
       reading = part.next && read(part.next);
       reading?.catch(() => undefined);
       try {
-        const { records, bytes } = await patiently(copy, () => vosShardImport(container, oid, part, copy.inTurn, copy.onDoubt));
+        if (replacement) await patiently(copy, () => replacement.expect(part));
+        const { records, bytes } = await patiently(copy, () => importPart(container, oid, part, inTurn, mode));
+        if (replacement) await patiently(copy, () => replacement.prune());
         total.records += records;
         total.bytes += bytes;
       } finally {

@@ -29,6 +29,8 @@ export interface VosShardExport {
    * may have been made of other things.
    */
   readonly withoutBytes?: boolean;
+  /** The data file is not read: its values are exported as damaged, with zeros for their bytes. */
+  readonly isIndexOnly?: boolean;
   /** Of these dkeys only, in the order of the index here. */
   readonly dkeys?: readonly Uint8Array[];
   /** Key of the index at which dkeys end. */
@@ -116,6 +118,7 @@ class Export {
   /** On its way in the same turn: nobody can have given back the blocks. */
   private async readBeside(): Promise<Uint8Array[]> {
     const { beside, container, request } = this;
+    if (request.isIndexOnly) return beside.map(({ dataBytes }) => new Uint8Array(dataBytes));
     const data: Uint8Array[] = [];
     const coming: Promise<void>[] = [];
     try {
@@ -205,7 +208,7 @@ class Export {
     const { epoch, minor, size, wholeSize, lo, hi, isExtent, block, checksums, data, dataBytes, isCorrupted } = record;
     const isBeside = block >= 0;
     if (!isBeside && this.request.verifies) verify(record, data);
-    const state = { isCorrupted, wholeSize };
+    const state = { isCorrupted: isCorrupted || (isBeside && this.request.isIndexOnly), wholeSize };
     this.writeDoubt(record.owner);
     this.writer.value(new ValueRecord(epoch, minor, size, lo, hi, isExtent, -1, checksums, data, isBeside, state), isBeside);
     if (isBeside) {

@@ -3,7 +3,7 @@ import type { IodType, Epoch, IodChecksums, Recx } from '@daos/common';
 import { EMPTY } from '../layout/bytes.js';
 import type { KeyFlavours } from '../types.js';
 import { ValueRecord } from '../value/value_record.js';
-import { PartWriter, partRows, type CopiedLog, type VosShardPart } from './part.js';
+import { PartWriter, partRowBytes, partRows, type CopiedLog, type VosShardPart } from './part.js';
 
 /** What happened to an object or a key at an epoch. Minor epochs order what one transaction has done; 0: nothing of this kind. */
 export interface VosMark {
@@ -76,6 +76,26 @@ export function vosHistoryPart(flavours: KeyFlavours, rows: readonly VosHistoryR
     }
   }
   return { rows: writer.end(), data: beside };
+}
+
+/** A part in which damaged values are sound. `repairs` has their bytes, by the position of each in `vosHistoryRows`. */
+export function vosPartRepair(part: VosShardPart, repairs: ReadonlyMap<number, Pick<VosVersion, 'data' | 'checksums'>>): VosShardPart {
+  const beside = part.data.values();
+  const data: Uint8Array[] = [];
+  const rows = [...partRowBytes(part.rows)].map(({ row, bytes }, position) => {
+    if (row.kind !== 'value') return bytes;
+    const before = row.isBeside ? beside.next().value : undefined;
+    const repair = repairs.get(position);
+    const value = repair?.data ?? before;
+    if (value) data.push(value);
+    if (!repair) return bytes;
+    const { epoch, minor, size, lo, hi, isExtent, wholeSize } = row.record;
+    const writer = new PartWriter();
+    writer.doubts(row.doubts ?? []);
+    writer.value(new ValueRecord(epoch, minor, size, lo, hi, isExtent, -1, repair.checksums, EMPTY, true, { wholeSize }), true);
+    return writer.end();
+  });
+  return { rows: Buffer.concat(rows), data };
 }
 
 function logOf(marks: readonly VosMark[]): CopiedLog {

@@ -63,7 +63,7 @@ interface ImportMode {
   readonly onDoubt?: (() => void) | undefined;
 }
 
-async function importPart(
+export async function importPart(
   container: VosContainer,
   oid: UnitOid,
   part: VosShardPart,

@@ -7,6 +7,7 @@ import { NO_PUNCH } from '../ilog/punch_mark.js';
 import { Intent } from '../dtx/view.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
 import { vosShardDigests, type VosShardDigests, type VosShardDigestsRequest } from './digests.js';
+import { keyName } from './replacement.js';
 
 /** An object of which this shard has an earlier state. */
 export interface Renewal {
@@ -15,14 +16,14 @@ export interface Renewal {
   readonly epr: EpochRange;
   /** `vosShardDigests` at the other shard. */
   digests(request: VosShardDigestsRequest): Promise<VosShardDigests>;
-  /** Copies some dkeys, and what the object itself is. */
+  /** Replaces some dkeys, and copies what the object itself is. */
   copy(dkeys: readonly Uint8Array[]): Promise<void>;
   /** Repeats what fails for a while. */
   patiently<T>(work: () => Promise<T>): Promise<T>;
 }
 
 /**
- * Makes of an earlier state what the other shard has: dkeys that are the same stay, all others go, and are copied. It does not matter what
+ * Makes of an earlier state what the other shard has: dkeys that are the same stay, and all others are replaced or removed. It does not matter what
  * happened to either shard meanwhile, nor whether this was cut short before. False when some of it is not decided here: then nothing is known
  * of it.
  */
@@ -44,17 +45,17 @@ async function compare(container: VosContainer, renewal: Renewal): Promise<void>
   do {
     const range = { oid, flavours, epr, ...(from && { from }) };
     const theirs = await patiently(() => renewal.digests(range));
-    const wanted = new Map(theirs.dkeys.map((dkey) => [textOf(dkey.key), dkey]));
+    const wanted = new Map(theirs.dkeys.map((dkey) => [keyName(dkey.key), dkey]));
     let isSameObject = false;
     let at = from;
     do {
       const own = await ownDigests(container, { ...range, ...(at && { from: at }), ...(theirs.next && { to: theirs.next }) });
       isSameObject ||= own.object !== undefined && theirs.object !== undefined && Buffer.compare(own.object, theirs.object) === 0;
       for (const { key, digest } of own.dkeys) {
-        const name = textOf(key);
+        const name = keyName(key);
         const other = wanted.get(name);
         if (other && Buffer.compare(other.digest, digest) === 0) wanted.delete(name);
-        else await patiently(() => forgetDkey(container, renewal, key));
+        else if (!other) await patiently(() => forgetDkey(container, renewal, key));
       }
       at = own.next;
     } while (at);
@@ -93,8 +94,4 @@ function forgetLog(container: VosContainer, { oid, epr }: Renewal): void {
   ledger.mark(object);
   collapse(object.log, CollapseMode.DISCARD, epr, NO_PUNCH, dtx.view(Intent.DISCARD));
   if (object.log.version !== version) heads.modified(object);
-}
-
-function textOf(key: Uint8Array): string {
-  return Buffer.from(key).toString('latin1');
 }

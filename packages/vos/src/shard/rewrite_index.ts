@@ -59,7 +59,8 @@ export async function finishIndexRewrite(paths: IndexPaths, { layoutVersion }: S
   await Promise.all([upgradedPath(paths), repairedPath(paths)].map(removeCopy));
 }
 
-async function exclusively<T>(paths: IndexPaths, work: (superblock: Superblock) => Promise<T>): Promise<T> {
+/** Runs `work` while the shard is locked. */
+export async function exclusively<T>(paths: IndexPaths, work: (superblock: Superblock) => Promise<T>): Promise<T> {
   const unlock = await lockShard(dirname(paths.index), paths.owner);
   try {
     const superblock = await superblockRead(paths.superblock);
@@ -71,7 +72,7 @@ async function exclusively<T>(paths: IndexPaths, work: (superblock: Superblock) 
 }
 
 /** The copy and its name are durable when this resolves, and gone when it rejects. */
-async function writeCopy<T>(
+export async function writeCopy<T>(
   index: string,
   path: string,
   { scmBytes }: Superblock,

@@ -40,6 +40,8 @@ export interface UmemDataWrite {
 
 /** What the index needs of the data file. */
 export interface UmemDataFile {
+  /** Nothing can be verified, so recovery keeps every record of the log. */
+  readonly isLost?: boolean;
   /** Fewer bytes than asked for when the file ends before. */
   read(offset: number, bytes: number): Promise<Uint8Array>;
   write(offset: number, buffers: readonly Uint8Array[]): Promise<void>;

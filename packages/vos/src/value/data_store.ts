@@ -1,5 +1,5 @@
 import type { BioDevice, BioFile } from '@daos/bio';
-import { isDaosError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import { crc32c } from '@daos/native';
 import { VEA_BLOCK_BYTES, VeaIoStream, type Vea, type VeaHint, type VeaReservation, type VeaTx } from '@daos/vea';
 
@@ -423,7 +423,7 @@ export class DataStore {
 
   private open(): { readonly file: BioFile; readonly vea: Vea } {
     const { file, vea } = this;
-    if (!file || !vea) throw new Error('the pool has no data file');
+    if (!file || !vea) throw new DaosError('NVME_IO', 'the shard is open without a data file');
     return { file, vea };
   }
 }

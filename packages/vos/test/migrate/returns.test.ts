@@ -1,9 +1,9 @@
 import { seededRandom } from '@daos/gurt';
 import { forSeeds, seedsOf } from '@daos/gurt/testing';
 
-import { vosShardCopy, vosShardDigests, vosShardExport } from '../../src/index.js';
+import { vosHistoryRows, vosShardCopy, vosShardDigests, vosShardExport, type VosShardCopy } from '../../src/index.js';
 import { Rig } from '../aggregate/rig.js';
-import { HASHED, TestPool, array, bytes, unitOid } from '../fixture.js';
+import { HASHED, TestPool, array, bytes, single, unitOid } from '../fixture.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 import { Copies } from './copies.js';
 
@@ -45,6 +45,35 @@ describe('a copy that was away for a while', () => {
     () => forSeeds(SEEDS, (seed) => leaveAndReturn(test, seed)),
     180_000 + SEEDS.length * 1000,
   );
+
+  it.each([true, false])('keeps its values while the source fails, and drops them afterwards (digests: %s)', async (hasDigests) => {
+    const [old, young] = [await Rig.in(test), await Rig.in(test)];
+    const object = { oid: unitOid(1), flavours: HASHED };
+    const write = ({ container }: Rig, epoch: bigint, iod = array(bytes('a'), 1, [0, 5000])): Promise<void> =>
+      container.update({ ...object, epoch, flags: 0, dkey: bytes('d'), iods: [iod], values: [Buffer.alloc(5000, Number(epoch))] });
+    const epochs = async (): Promise<bigint[]> =>
+      vosHistoryRows(await vosShardExport(young.container, { ...object, epr: { lo: 0n, hi: 9n } }))
+        .flatMap((row) => (row.kind === 'value' ? row.version.epoch : []))
+        .sort();
+    const copy = (read: VosShardCopy['read']) =>
+      vosShardCopy(young.container, {
+        ...object,
+        epoch: 9n,
+        settled: 9n,
+        read,
+        ...(hasDigests && { digests: (request) => vosShardDigests(old.container, request) }),
+        retry: (error) => Promise.reject(error as Error),
+      });
+    await write(young, 1n);
+    await write(young, 2n, single(bytes('retyped'), 5000));
+    await write(old, 3n);
+    await write(old, 4n, array(bytes('retyped'), 1, [0, 5000]));
+    await expect(copy(() => Promise.reject(new Error('the disk has failed')))).rejects.toThrow('the disk has failed');
+    expect(await epochs()).toEqual([1n, 2n]);
+    await copy((request) => vosShardExport(old.container, request));
+    expect(await epochs()).toEqual([3n, 4n]);
+    expect(await young.see(9)).toBe(await old.see(9));
+  });
 
   it('is sent the dkeys that have changed, and no others', async () => {
     const [old, young] = [await Rig.in(test), await Rig.in(test)];

@@ -109,7 +109,7 @@ async function scanLog(
       durable = known;
       unverified = unverified.filter(({ sequence }) => sequenceDistance(known, sequence) > 0);
     }
-    if (record.data.length > 0) {
+    if (record.data.length > 0 && !dataFile?.isLost) {
       unverified.push({ sequence: record.sequence, data: record.data, before: { records, logBytes, isCut: true } });
     }
     records++;
