@@ -1,6 +1,6 @@
 export { errnoNameOf } from './disk_error.js';
 export { hedged, type HedgeRules } from './hedged.js';
-export { isExcluded, isInService, isServing } from './pool_map/target_status.js';
+export { isExcluded, isInService, isReturning, isServing } from './pool_map/target_status.js';
 export { isExtraProperty, isQuotaProperty } from './property/container_property.js';
 
 /** Stands for the host of a rank whose address is not known. It is never dialed, and for older clients the kernel refuses it. */

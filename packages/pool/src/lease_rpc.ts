@@ -97,6 +97,16 @@ export const POOL_PROBE = defineRpc({
   reply: probed,
 });
 
+/** The faulty devices of a rank that have not been replaced, with their targets. */
+export const POOL_TGT_FAULTY_DEVICES = defineRpc({
+  ...pool,
+  callers: 'servers',
+  name: 'POOL_TGT_FAULTY_DEVICES',
+  index: 150,
+  request: {},
+  reply: { devices: f.array(f.struct({ uuid: f.uuid, targets: f.array(f.u32), reason: f.str })) },
+});
+
 /** Tells a rank that was rolled back that its outdated data is discarded. */
 export const POOL_DISCARDED = defineRpc({
   ...pool,

@@ -205,6 +205,20 @@ export const REBUILD_READ_DOUBTS = defineRpc({
 });
 
 /**
+ * As `REBUILD_READ_DOUBTS`, from the detached index of a target whose device is faulty: the values of its data file are marked as damaged.
+ * DER_STALE if the device has failed during the run, DER_NVME_IO if it is not faulty.
+ */
+export const REBUILD_READ_INDEX = defineRpc({
+  name: 'REBUILD_READ_INDEX',
+  module: MODULE,
+  version: VERSION,
+  index: 50,
+  callers: 'servers',
+  request: { ...run, container: f.uuid, parts: f.array(f.struct(wantedPart)) },
+  reply: { parts: f.array(f.struct(readPart)) },
+});
+
+/**
  * Digests of an object's dkeys, of epochs up to `hi`, in the order of the index: a target that has an earlier state finds out by them what has
  * changed. `from`: `next` of the answer before. `object` is missing when there is nothing of it. DER_STALE as of `REBUILD_READ`.
  */

@@ -15,7 +15,10 @@ export function poolMapExclude(map: PoolMap, targetIds: readonly number[], optio
   const having = (of: PoolMap, mask: number) => targetIds.filter((id) => ((of.targetById(id)?.status ?? mask) & mask) !== 0);
   const reverted = poolMapUpdate(map, MapOp.REVERT_REBUILD, having(map, UP | DRAIN));
   const known = targetIds.filter((id) => reverted.map.targetById(id)?.status !== NEW);
-  const excluded = poolMapUpdate(reverted.map, MapOp.EXCLUDE, known, options);
+  // a joining rank becomes NEW with the first of its targets, although the others go on
+  const joining = reverted.map.targetsByStatus(UP).flatMap(({ id, rank }) => (reverted.map.rankDomain(rank)?.status === NEW ? id : []));
+  const resumed = poolMapUpdate(reverted.map, MapOp.EXTEND, joining, { excludeRank: true });
+  const excluded = poolMapUpdate(resumed.map, MapOp.EXCLUDE, known, options);
   const hasFailed = having(reverted.map, UPIN).length > 0;
   return { map: excluded.map, changedVersion: hasFailed ? excluded.changedVersion : reverted.changedVersion };
 }

@@ -60,13 +60,13 @@ class Draft {
     return this.map.domains[domain]?.parent ?? -1;
   }
 
-  /** True when every child of a domain is DOWN or DOWNOUT. */
+  /** True when every child of a domain is DOWN or DOWNOUT, but for targets that have never joined. */
   allChildrenDown(position: number): boolean {
     const domain = this.map.domains[position];
     if (!domain) return false;
     const children = domain.type === ComponentType.RANK ? this.targets : this.domains;
     const slice = children.slice(domain.childStart, domain.childStart + domain.childCount);
-    return slice.every((child) => (child.status & (DOWN | DOWNOUT)) !== 0);
+    return slice.every((child) => (child.status & (DOWN | DOWNOUT)) !== 0 || (child.type === ComponentType.TARGET && child.status === NEW));
   }
 }
 

@@ -1,7 +1,7 @@
 import { ComponentStatus, type PoolComponent } from './pool_component.js';
 
 /** Undefined stands for a target that the pool does not have. */
-type Target = Pick<PoolComponent, 'status'> | undefined;
+type Target = Pick<PoolComponent, 'status' | 'flags'> | undefined;
 
 /** It receives writes. One that is being filled serves no reads yet. */
 export function isServing(target: Target): boolean {
@@ -16,4 +16,9 @@ export function isInService(target: Target): boolean {
 /** It has left the pool, whether or not its data has been rebuilt. */
 export function isExcluded(target: Target): boolean {
   return target?.status === ComponentStatus.DOWN || target?.status === ComponentStatus.DOWNOUT;
+}
+
+/** It is being reintegrated after a failure, and may hold what it held then. Drains and extensions set no flags. */
+export function isReturning(target: Target): boolean {
+  return target?.status === ComponentStatus.UP && target.flags !== 0;
 }

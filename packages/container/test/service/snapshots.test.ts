@@ -1,4 +1,4 @@
-import { ContProp, DaosError, EPOCH_MAX, uuidGenerate, type Uuid } from '@daos/common';
+import { ContProp, DaosError, EPOCH_MAX, poolMapExclude, uuidGenerate, type Uuid } from '@daos/common';
 import { ContOpenFlag } from '@daos/container/rpc';
 import { rdbStringKey } from '@daos/rdb';
 
@@ -43,6 +43,15 @@ describe('snapshots', () => {
     await expect(snap()).rejects.toMatchObject({ der: 'TIMEDOUT' });
     expect(await contListSnapshots(fixture.service, under)).toEqual([first]);
     expect(await info()).toMatchObject({ snapshotCount: 1, latestSnapshot: first });
+  });
+
+  it('wait for a rank of which one target is excluded', async () => {
+    fixture.replaceMap(poolMapExclude(fixture.poolService.map, [0]).map);
+    ({ under } = await fixture.open(alice, await fixture.makeContainer(alice, 'later'), RW));
+    const told: number[] = [];
+    fixture.targets.snapshotTaken = async (ranks) => void told.push(...ranks);
+    await snap();
+    expect(told).toEqual([0]);
   });
 
   it('are stored with their names, and quotas as numbers, in records that later releases must read', async () => {

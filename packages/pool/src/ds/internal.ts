@@ -5,6 +5,9 @@ import type { Xstream } from '@daos/engine';
 import type { PoolRollback, RollbackOptions } from './restore/restores.js';
 import { POOL_SYSTEM } from './system.js';
 
+export { faultyDevicesOf } from './faults/faulty_devices.js';
+export { dsPoolSvcOmit } from './membership/client.js';
+export { prepareFaultyTargets } from './membership/own_targets.js';
 export { revertedFailures } from './service/reverted_failures.js';
 export type { PoolRollback, RollbackOptions };
 

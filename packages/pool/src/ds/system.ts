@@ -1,6 +1,7 @@
 import { setMaxListeners } from 'node:events';
 
-import { ComponentStatus, DaosError, PoolMap, isDaosError, isNoRoom, pause, type Uuid } from '@daos/common';
+import { DaosError, PoolMap, isDaosError, isNoRoom, pause, type Uuid } from '@daos/common';
+import { isServing } from '@daos/common/internal';
 import { IvClassId, raiseRas, tlsKey, type IvWireClass, type Xstream } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import { RdbReplica, RdbRouter, type StorageState } from '@daos/rdb';
@@ -306,13 +307,11 @@ export class PoolSystem {
     return targets.map((target) => shards[asked.indexOf(target)]);
   }
 
-  /** The targets that take part in a pool's work: all but those that are both withdrawn and excluded from it. */
+  /** The targets that take part in a pool's work: all but those that are withdrawn and do not serve it. */
   targetsOf(pool: Uuid): number[] {
     const { targets, devices } = this.storage;
-    const statusOf = (target: number): number => this.pools.get(pool)?.map?.targetOf(this.xs.engine.rank, target)?.status ?? 0;
-    return targets.filter(
-      (target) => !devices.isWithdrawn(target) || (statusOf(target) & (ComponentStatus.DOWN | ComponentStatus.DOWNOUT)) === 0,
-    );
+    const map = this.pools.get(pool)?.map;
+    return targets.filter((target) => !devices.isWithdrawn(target) || isServing(map?.targetOf(this.xs.engine.rank, target)));
   }
 
   /** As the leader told; before it did, a replica here is the place to ask. */

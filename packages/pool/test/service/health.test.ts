@@ -49,6 +49,15 @@ describe('the health of a pool', () => {
     expect(assess({ containers })).toEqual({ degraded: false, failures: [0, 2, 1, 1], commands: [], text: '' });
   });
 
+  it('names a faulty device until it is replaced, and what forcing it out loses', () => {
+    const uuid = uuidGenerate();
+    const facts = { containers: [container('copies', 1)], faultyDevices: [{ rank: 3, uuid, targets: [0], reason: 'it stalls' }] };
+    const needed = assess({ ...facts, map: mapOf(4) });
+    expect(needed).toMatchObject({ degraded: true, failures: [0, 1, 1] });
+    expect(needed.text).toMatch(new RegExp(`^device ${uuid}.*it stalls.*--force --ranks=3 --target-idx=0 tank, which loses`));
+    expect(assess({ ...facts, map: mapOf(4, EXCLUDE, FINISH_REBUILD) }).text).toMatch(`warning: device ${uuid}`);
+  });
+
   it('reports an overdue snapshot as a problem, and a skipped one as a warning', () => {
     const containers = [true, false].map((isOverdue) => container(`c-${isOverdue}`, 0, { missedSnapshot: { name: 'daily', isOverdue } }));
     expect(assess({ containers }).text).toMatch(/^container c-true has missed the scheduled snapshot daily.*\nwarning: container c-false/);

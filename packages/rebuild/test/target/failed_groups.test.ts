@@ -50,12 +50,12 @@ describe('redundancy groups after failures', () => {
     expect([tolerated(4, 'EC_2P1G1'), tolerated(4, 'RP_3G1')]).toEqual([[1], [2]]);
   });
 
-  it('keep their replicas on a rank that returns before the rebuild has finished', () => {
+  it('keep their shards on a rank that returns before the rebuild has finished', () => {
     const [whole, returning] = [placed(4), placed(4, [EXCLUDE, 1], [REINT, 1])];
     const kept = (className: string) => {
       const own = units(className).filter((unit) => ranksOf(whole, unit)[0] === 1);
       return [...new Set(own.map((unit) => isNeeded(returning, unit, { rank: 1, target: 0 }, RULES, true)))];
     };
-    expect([kept('RP_2G1'), kept('EC_2P1G1')]).toEqual([[true], [false]]);
+    expect([kept('RP_2G1'), kept('EC_2P1G1')]).toEqual([[true], [true]]);
   });
 });

@@ -46,6 +46,7 @@ export class TargetAggregation {
   }
 
   begin(child: DsPoolChild): void {
+    if (child.isDetached) return;
     const { xs } = this;
     const { uuid: pool, vos } = child;
     const history = async (container: Uuid): Promise<ContHistory> => {

@@ -31,6 +31,7 @@ export class TargetScrub {
   }
 
   begin(child: DsPoolChild): void {
+    if (child.isDetached) return;
     const { xs, idle } = this;
     const { uuid: pool, vos } = child;
     const scrub = new PoolScrub({

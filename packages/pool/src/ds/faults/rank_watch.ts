@@ -8,6 +8,7 @@ import { POOL_RESTORE_SURVEY } from '../../restore_rpc.js';
 import type { Holder } from '../lease/grantor.js';
 import { processClockMs } from '../lease/terms.js';
 import type { PoolSystem } from '../system.js';
+import { faultyDevicesOf, type FaultyDevice } from './faulty_devices.js';
 import { PROBE_TIMEOUT_MS, type ProbeFailure } from './peer_watch.js';
 
 /** What the leader of a pool can learn about its ranks. */
@@ -20,6 +21,8 @@ export interface RankWatch {
   ping(rank: number): Promise<ProbeFailure | undefined>;
   /** See `POOL_PROBE`. Undefined from a release without it. */
   probe(rank: number, peers: readonly number[]): Promise<RankProbe | undefined>;
+  /** See `faultyDevicesOf`. */
+  faultyDevices(ranks: readonly number[], options?: { readonly skipsSilent?: boolean }): Promise<FaultyDevice[]>;
   /** See `Divergence`. */
   isDiverged(rank: number): Promise<boolean>;
   discarded(rank: number): Promise<void>;
@@ -46,6 +49,7 @@ export function rankWatchOf(system: PoolSystem, pool: Uuid): RankWatch {
         throw error;
       }
     },
+    faultyDevices: (ranks, options) => faultyDevicesOf(system, ranks, options),
     isDiverged: (rank) => isDiverged(system, pool, rank),
     async discarded(rank) {
       await caller.call({ rank, tag: TAG_SYSTEM }, POOL_DISCARDED, { pool }, { timeoutMs: DISCARDED_TIMEOUT_MS });

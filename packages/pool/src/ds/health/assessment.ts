@@ -1,7 +1,8 @@
 import { ComponentStatus, DaosError } from '@daos/common';
-import { isExcluded } from '@daos/common/internal';
+import { isExcluded, isInService, isReturning } from '@daos/common/internal';
 
 import { rebuildIsStopped, type PoolHealth, type PoolProblem, type PoolRebuildStatus } from '../../types.js';
+import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import { isOutAfterFailure, type RankReturn } from '../membership/return_plan.js';
 import type { ContainerState } from '../service/container_state.js';
 import {
@@ -37,9 +38,12 @@ const CONTAINERS_MAX = 256;
 /** Containers that one sentence names. */
 const NAMES_MAX = 5;
 const FAULTS_MAX = 32;
+const LOSS = 'loses the data that has no copy on the remaining targets';
+const DATA_LOSS = new DaosError('DATA_LOSS').status;
 const PROBLEM_FINDERS = [
   managementProblems,
   silentRanks,
+  neededDevices,
   reportedFaults,
   rebuildProblems,
   absentRanks,
@@ -50,6 +54,7 @@ const PROBLEM_FINDERS = [
   idleServiceReplicas,
   shortfalls,
   interruptedRollbacks,
+  excludedDevices,
   missedSnapshots,
   expiringCertificates,
 ];
@@ -85,8 +90,48 @@ function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {
   const ranks = deadRanks.filter((rank) => map.hasTargetInService(rank));
   if (ranks.length === 0) return [];
   const list = ranks.join(',');
-  const text = `rank ${list} does not respond; if it is lost for good: dmg pool exclude --force --ranks=${list} ${name}`;
+  const text = `rank ${list} does not respond; if it is lost for good: dmg pool exclude --force --ranks=${list} ${name}, which ${LOSS}`;
   return [{ text, command: `dmg system start --ranks=${list}` }];
+}
+
+/** Faulty devices whose targets the pool could not exclude. */
+function neededDevices(facts: HealthFacts): PoolProblem[] {
+  const { map, returns, name, rebuild } = facts;
+  const away = returns.filter(({ state }) => state === 'away').map(({ rank }) => rank);
+  const isRecovering = (returns.length > 0 || map.targets.some(isReturning)) && rebuild.errorStatus !== DATA_LOSS;
+  return faultyDevices(facts, true).map((device) => {
+    const text = `${faultOf(device)}, and the pool still needs its data`;
+    if (isRecovering) {
+      const command = away.length > 0 ? `dmg system start --ranks=${away}` : `dmg pool query --watch ${name}`;
+      return { text: `${text}; it is excluded when the absent ranks have been reintegrated`, command };
+    }
+    const force = `dmg pool exclude --force --ranks=${device.rank} --target-idx=${device.targets} ${name}`;
+    return {
+      text: `${text}; reintegrate excluded targets, or return the device to service; if it is lost for good: ${force}, which ${LOSS}`,
+      command: listDevices(device.rank),
+    };
+  });
+}
+
+function excludedDevices(facts: HealthFacts): PoolProblem[] {
+  return faultyDevices(facts, false).map((device) => ({
+    text: `warning: ${faultOf(device)}; the pool does without it until dmg storage replace nvme`,
+    command: listDevices(device.rank),
+  }));
+}
+
+function faultyDevices({ faultyDevices: devices = [], map }: HealthFacts, areInService: boolean): FaultyDevice[] {
+  return devices
+    .filter(({ rank, targets }) => targets.some((index) => isInService(map.targetOf(rank, index))) === areInService)
+    .slice(0, FAULTS_MAX);
+}
+
+function faultOf({ uuid, rank, targets, reason }: FaultyDevice): string {
+  return `device ${uuid} of rank ${rank}, with target ${targets}, is faulty (${reason})`;
+}
+
+function listDevices(rank: number): string {
+  return `dmg storage query list-devices --rank=${rank}`;
 }
 
 function reportedFaults({ faults = [] }: HealthFacts): PoolProblem[] {
@@ -135,13 +180,15 @@ function queuedRanks({ returns, name }: HealthFacts): PoolProblem[] {
 function excludedRanks(facts: HealthFacts): PoolProblem[] {
   const { map, returns, containers, isAlive, name, retiredRanks = [] } = facts;
   if (!isDegraded(facts) && !containers.some(({ unclean }) => unclean)) return [];
-  const out = map.targets.filter(isExcluded).filter(({ rank }) => !retiredRanks.includes(rank));
+  const out = map.targets
+    .filter(isExcluded)
+    .filter((target) => !retiredRanks.includes(target.rank) && !deviceUnder(facts.faultyDevices ?? [], target));
   const ranks = [...new Set(out.map(({ rank }) => rank))].filter((rank) => !returns.some((entry) => entry.rank === rank));
   const inPart = (rank: number): PoolProblem => {
     const targets = out.flatMap((target) => (target.rank === rank ? target.index : [])).join();
     return {
       text: `rank ${rank} has excluded targets (${targets}): replace their device if it is faulty, or else reintegrate them`,
-      command: `dmg storage query list-devices --rank=${rank}`,
+      command: listDevices(rank),
     };
   };
   return ranks.map((rank) =>
@@ -173,7 +220,7 @@ function uncleanContainers({ containers, map, returns, name }: HealthFacts): Poo
     ),
     ...problem(
       manual.filter((one) => failedTargets(one).length === 0),
-      'all failed ranks are back, but objects may be missing',
+      'all failed ranks are back, but objects may be missing, and setting it healthy accepts their loss',
       setHealthy,
     ),
   ];

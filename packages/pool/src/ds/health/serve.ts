@@ -6,6 +6,7 @@ import { MsHealthResp } from '@daos/proto/srv/srv';
 import { POOL_QUERY_HEALTH } from '../../membership_rpc.js';
 import { POOL_TGT_QUERY_MAP } from '../../rpc.js';
 import { POOL_REBUILD_NONE, type PoolHealth } from '../../types.js';
+import { faultyDevicesOf, serveFaultyDevices } from '../faults/faulty_devices.js';
 import { rebuildHoldMs } from '../membership/rebuild_hold.js';
 import { idleReplicas } from '../replicas/idle_replicas.js';
 import { checkPoolHandle, servePoolRpc } from '../serve.js';
@@ -18,6 +19,7 @@ import { ranksInUse, toleranceFacts } from './facts.js';
 const PROBE_TIMEOUT_MS = 3000;
 
 export function serveHealth(system: PoolSystem): void {
+  serveFaultyDevices(system);
   servePoolRpc(system, POOL_QUERY_HEALTH, async (context) => {
     await checkPoolHandle(context);
     return { body: await poolHealth(system, context.service) };
@@ -25,8 +27,13 @@ export function serveHealth(system: PoolSystem): void {
 }
 
 async function poolHealth(system: PoolSystem, service: PoolService): Promise<PoolHealth> {
-  const [deadRanks, idle, management, returns = []] = await Promise.all([
+  const [deadRanks, faultyDevices, idle, management, returns = []] = await Promise.all([
     silentRanks(system, service),
+    faultyDevicesOf(
+      system,
+      service.map.ranks().filter((rank) => service.host.isMember(rank)),
+      { skipsSilent: true },
+    ),
     idleReplicas(service),
     managementReplicas(system),
     service.duties?.reintegration.pending(),
@@ -35,6 +42,7 @@ async function poolHealth(system: PoolSystem, service: PoolService): Promise<Poo
   return service.read((tx) =>
     assessHealth({
       ...toleranceFacts(service, tx, deadRanks),
+      faultyDevices,
       idleReplicas: idle,
       containers: service.containerStates(tx),
       name: poolLabel(tx) ?? service.uuid,

@@ -1,6 +1,7 @@
 import { ComponentFlag, ComponentStatus, type PoolMap, type PoolTarget } from '@daos/common';
 import { isInService } from '@daos/common/internal';
 
+import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import type { IdleReplicas } from '../replicas/idle_replicas.js';
 import type { ContainerState } from '../service/container_state.js';
 
@@ -13,10 +14,14 @@ export interface ToleranceFacts {
   readonly serviceRanks: readonly number[];
   /** Undefined where the ranks were not asked. */
   readonly idleReplicas?: IdleReplicas;
+  /** Undefined where the ranks were not asked. */
+  readonly faultyDevices?: readonly FaultyDevice[];
   /** The property `svc_rf`. */
   readonly serviceFactor: number;
   readonly containers: readonly ContainerState[];
 }
+
+type Outages = Pick<ToleranceFacts, 'map' | 'deadRanks' | 'faultyDevices'>;
 
 const { NEW, UP, DOWN } = ComponentStatus;
 
@@ -39,9 +44,10 @@ export function serviceToleranceExpected({ map, serviceFactor, containers, retir
 }
 
 /** Further fault domains that a container may lose; -1 when some of its data is unavailable already. */
-export function containerTolerance({ map, deadRanks }: Pick<ToleranceFacts, 'map' | 'deadRanks'>, container: ContainerState): number {
+export function containerTolerance(facts: Outages, container: ContainerState): number {
+  const { map } = facts;
   if (container.unclean) return -1;
-  const isDead = (target: PoolTarget): boolean => isInService(target) && deadRanks.includes(target.rank);
+  const isDead = (target: PoolTarget): boolean => isUnavailable(facts, target);
   const isExposed = (target: PoolTarget): boolean => isDead(target) || isMissing(target);
   const isNew = (target: PoolTarget): boolean => isDead(target) || (isMissing(target) && target.failSeq > container.healthyVersion);
   const domains = domainsOf(map, container);
@@ -69,9 +75,14 @@ export function weakenedContainers(facts: ToleranceFacts): ContainerState[] {
   });
 }
 
-/** Data awaits a rebuild or a dead rank. */
-export function lacksReplicas({ map, deadRanks }: ToleranceFacts): boolean {
-  return map.targets.some((target) => isMissing(target) || (isInService(target) && deadRanks.includes(target.rank)));
+/** Data awaits a rebuild, a dead rank or a faulty device. */
+export function lacksReplicas(facts: ToleranceFacts): boolean {
+  return facts.map.targets.some((target) => isMissing(target) || isUnavailable(facts, target));
+}
+
+/** The pool still counts on the target, but its rank or its device has failed. */
+function isUnavailable({ deadRanks, faultyDevices = [] }: Outages, target: PoolTarget): boolean {
+  return isInService(target) && (deadRanks.includes(target.rank) || deviceUnder(faultyDevices, target) !== undefined);
 }
 
 /** Even after its rebuild, a pool is degraded while its remaining ranks are too few for the redundancy that it had. */

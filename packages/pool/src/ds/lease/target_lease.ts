@@ -25,6 +25,8 @@ const CLOCK_OFFSET_MS = processClockMs() - performance.now();
 
 /** The lease under which one target serves a pool. */
 export class TargetLease {
+  /** While it is set, clients get this error, but other targets are served. */
+  fault: DaosError | undefined;
   private state = NO_LEASE;
   private readonly waiting = new Set<() => void>();
 
@@ -50,6 +52,7 @@ export class TargetLease {
    * version of a write, and 0 for a read.
    */
   admit(writeVersion: number): Promise<void> | undefined {
+    if (this.fault) return Promise.reject(this.fault);
     return this.refusal(writeVersion) === undefined ? undefined : this.wait(writeVersion);
   }
 

@@ -7,6 +7,7 @@ import {
   POOL_DRAIN,
   POOL_EVAL_SELF_HEAL,
   POOL_EXCLUDE,
+  POOL_EXCLUDE_OUT,
   POOL_EXTEND,
   POOL_QUERY_HEALTH,
   POOL_RANKS_GET,
@@ -62,6 +63,12 @@ export function dsPoolSvcRetire(
   isDryRun: boolean,
 ): Promise<{ obstacle: string }> {
   return svcCall(xs, pool, POOL_RETIRE, { ranks, isDryRun });
+}
+
+/** Takes targets out of a pool that has no data yet, without a rebuild. */
+export async function dsPoolSvcOmit(xs: Xstream, pool: PoolSvcTarget, targets: readonly RankTargets[]): Promise<void> {
+  await dsPoolSvcExclude(xs, pool, targets, { force: true });
+  await svcCall(xs, pool, POOL_EXCLUDE_OUT, { targets: wire(targets) });
 }
 
 export interface PoolExtendParams {

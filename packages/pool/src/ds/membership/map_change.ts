@@ -1,8 +1,9 @@
-import { ComponentStatus, DaosError, MapOp, PoolProp, type PoolMap } from '@daos/common';
+import { ComponentStatus, DaosError, MapOp, PoolProp, type PoolMap, type PoolTarget } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import type { RdbTx } from '@daos/rdb';
 
 import type { PoolMapChange } from '../../membership_rpc.js';
+import { deviceUnder } from '../faults/faulty_devices.js';
 import { decodeU32 } from '../service/codec.js';
 import { PATH_ROOT, PoolKey } from '../service/layout.js';
 import { REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
@@ -35,26 +36,28 @@ const log = getLogger('pool');
  */
 export async function poolChangeTargets(service: PoolService, op: OpId, change: TargetsChange): Promise<PoolMapChange> {
   checkNotRestoring(service);
-  const write = (): Promise<PoolMapChange> =>
-    service.write(op, async (tx) => changeTargets(service, tx, change), mapChangeDecode, { isUrgent: change.op === MapOp.EXCLUDE });
-  if (change.op !== MapOp.REINT) return write();
+  const write = (made: TargetsChange): Promise<PoolMapChange> =>
+    service.write(op, async (tx) => changeTargets(service, tx, made), mapChangeDecode, { isUrgent: change.op === MapOp.EXCLUDE });
+  if (change.op !== MapOp.REINT) return write(change);
   return service.reintegrationLock.write(async () => {
-    await prepareReturning(service, change);
-    await service.targetsPrepared(namedTargets(service.map, change));
-    return write();
+    const prepared = await prepareReturning(service, change);
+    await service.targetsPrepared(namedTargets(service.map, prepared));
+    return write(prepared);
   });
 }
 
 /** Adds ranks to the pool; see `planExtension`. What an extension that was taken back has left there is deleted first. */
 export async function poolExtend(service: PoolService, op: OpId, extension: Extension): Promise<PoolMapChange> {
   checkNotRestoring(service);
+  const faulty = (await service.duties?.failures?.watch.faultyDevices(extension.ranks)) ?? [];
+  const isWorking = (target: PoolTarget): boolean => !deviceUnder(faulty, target);
   const left = service.map.targetsByStatus(ComponentStatus.NEW).filter(({ rank }) => extension.ranks.includes(rank));
-  await service.rebuild?.discard(byRank(left));
+  await service.rebuild?.discard(byRank(left.filter(isWorking)));
   return service.write(
     op,
     async (tx) => {
       refuseRetired(tx, extension.ranks);
-      const plan = planExtension(service.map, extension, mapRulesOf(tx));
+      const plan = planExtension(service.map, extension, mapRulesOf(tx), isWorking);
       return replace(service, tx, { plan, op: MapOp.EXTEND, source: 'admin' });
     },
     mapChangeDecode,
@@ -106,7 +109,10 @@ function checkContainers(service: PoolService, tx: RdbTx, map: PoolMap): void {
   const [first, ...others] = service.containersAtRisk(tx, withoutReturning(map));
   if (first === undefined) return;
   const what = `container ${first}${others.length > 0 ? ` and ${others.length} more` : ''}`;
-  throw new DaosError('RF', `pool ${service.uuid}: ${what} would lose data without these targets; use --force to exclude them anyway`);
+  throw new DaosError(
+    'RF',
+    `pool ${service.uuid}: ${what} would lose data without these targets; --force excludes them anyway, and loses the data that has no other copy in service`,
+  );
 }
 
 interface Replacement {

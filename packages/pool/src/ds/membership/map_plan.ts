@@ -62,11 +62,19 @@ const LEAVING: readonly MapOp[] = [MapOp.EXCLUDE, MapOp.DRAIN];
 export function planTargetsChange(map: PoolMap, change: TargetsChange, rules: MapRules): MapPlan {
   const { op, targets, source, force = false } = change;
   if (targets.length === 0) throw new DaosError('INVAL', 'no targets specified');
-  const ids = namedTargets(map, change).map(({ id }) => id);
+  const named = namedTargets(map, change);
+  const late = named.flatMap((target) => (isLeftOut(map, target) ? target.id : []));
+  const ids = named.flatMap(({ id }) => (late.includes(id) ? [] : id));
   const plan = apply(map, op, ids, source, rules);
+  if (op === MapOp.REINT && late.length > 0) return apply(plan.map, MapOp.EXTEND, late, source, rules);
   if (LEAVING.includes(op) && plan.map !== map) checkHasPlaces(plan.map);
   if (op === MapOp.EXCLUDE && !force && plan.map !== map) poolMapFailureGuard(withoutReturning(plan.map), rules.failedNodesMax);
   return plan;
+}
+
+/** Its rank has joined the pool without it, because its device was faulty. */
+export function isLeftOut(map: PoolMap, { status, rank }: PoolTarget): boolean {
+  return status === ComponentStatus.NEW && map.targetsOfRank(rank).some((other) => other.status !== ComponentStatus.NEW);
 }
 
 /** Data have to be somewhere, and to have somewhere to go: a pool keeps a target that serves and one that stays. */
@@ -84,13 +92,20 @@ export function withoutReturning(map: PoolMap): PoolMap {
 
 /**
  * Adds ranks, and starts to use them. An extension that was cut short after its ranks were added goes on. DER_ALREADY
- * when all ranks are members; DER_INVAL for an impossible tree.
+ * when all ranks are members; DER_INVAL for an impossible tree. Targets that are not working stay NEW until they are reintegrated.
  */
-export function planExtension(map: PoolMap, extension: Extension, rules: MapRules): MapPlan {
+export function planExtension(
+  map: PoolMap,
+  extension: Extension,
+  rules: MapRules,
+  isWorking: (target: PoolTarget) => boolean = () => true,
+): MapPlan {
   const { ranks, targetsPerRank, faultDomains } = extension;
   const tree = faultDomains.length > 0 ? { faultDomains } : {};
   const grown = poolMapExtend(map, { ranks, targetsPerRank, ...tree });
-  return apply(grown.map, MapOp.EXTEND, grown.newTargets, 'admin', rules);
+  const added = new Set(grown.newTargets);
+  const ids = grown.map.targets.flatMap((target) => (added.has(target.id) && isWorking(target) ? target.id : []));
+  return apply(grown.map, MapOp.EXTEND, ids, 'admin', rules);
 }
 
 function apply(map: PoolMap, op: MapOp, ids: readonly number[], source: MapChangeSource, { readOnlyVersion }: MapRules): MapPlan {

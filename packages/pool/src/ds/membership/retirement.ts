@@ -80,7 +80,7 @@ export function retirementObstacle({ name, map, serviceRanks, deadRanks, contain
   const targets = map.targetsOfRank(rank);
   const hasStatus = (mask: number): boolean => targets.some(({ status }) => (status & mask) !== 0);
   if (hasStatus(UP | UPIN)) {
-    return `pool ${name} has data on rank ${rank}: run \`dmg system drain --ranks=${rank}\`, or if the rank is lost, \`dmg pool exclude --ranks=${rank} ${name}\``;
+    return `pool ${name} has data on rank ${rank}: run \`dmg system drain --ranks=${rank}\`, or if the rank is lost, \`dmg pool exclude --ranks=${rank} ${name}\`, which gives up its objects without redundancy`;
   }
   if (hasStatus(DRAIN | DOWN)) {
     return `pool ${name} has yet to rebuild the data of rank ${rank}: retry when \`dmg pool query ${name}\` shows "Rebuild done"`;

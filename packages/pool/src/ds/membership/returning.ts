@@ -1,27 +1,50 @@
 import { ComponentStatus, DaosError, PoolProp, retrying, type PoolTarget, type Uuid } from '@daos/common';
-import { isExcluded } from '@daos/common/internal';
+import { isExcluded, isServing } from '@daos/common/internal';
 
 import type { RankTargets } from '../../membership_rpc.js';
+import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import { REINT_INCREMENTAL, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
 import type { ContainerAudit } from '../service/pool_rebuild.js';
 import type { PoolService } from '../service/pool_service.js';
 import { absencesLoad } from './absences.js';
-import { namedTargets, type TargetsChange } from './map_plan.js';
+import { isLeftOut, namedTargets, type TargetsChange } from './map_plan.js';
 import { absentTargets } from './return_plan.js';
 
-const { DOWN, DOWNOUT } = ComponentStatus;
+const { DOWN } = ComponentStatus;
 const NO_SPACE = new DaosError('NOSPACE').status;
 const VERIFY_RETRY = { pauses: { nextMs: () => 100 }, timeoutMs: 5000 };
+
+/** Returns the change without the targets of faulty devices, and prepares the others. DER_NVME_IO if it asks for nothing else. */
+export async function prepareReturning(service: PoolService, change: TargetsChange): Promise<TargetsChange> {
+  const { map, host } = service;
+  const named = namedTargets(map, change);
+  const members = map.ranks().filter((rank) => host.isMember(rank));
+  const faulty = (await service.duties?.failures?.watch.faultyDevices(members, { skipsSilent: true })) ?? [];
+  const [device] = named.flatMap((target) => (isServing(target) ? [] : (deviceUnder(faulty, target) ?? [])));
+  const working = named.filter((target) => !deviceUnder(faulty, target));
+  if (device && working.every(isServing)) {
+    throw new DaosError(
+      'NVME_IO',
+      `device ${device.uuid} of rank ${device.rank} is faulty: "dmg storage replace nvme" reintegrates its targets`,
+    );
+  }
+  const narrowed = device ? { ...change, targets: byRank(working) } : change;
+  const [faultySource] = map.targetsInService().flatMap((target) => deviceUnder(faulty, target) ?? []);
+  await prepareTargets(service, narrowed, faultySource);
+  const late = working.filter((target) => isLeftOut(map, target));
+  if (late.length > 0) await service.rebuild?.discard(byRank(late));
+  return narrowed;
+}
 
 /**
  * Prepares excluded targets for their reintegration:
  * 1. Their ranks receive the pool map. One that was away still has the map in which it served.
  * 2. Unclean containers learn whether the targets bring their data back. This needs what step 3 deletes.
- * 3. The targets delete what will be copied again.
+ * 3. The targets delete what will be copied again. They keep replicas that may be, or become, the only ones.
  *
  * DER_RF while a rank is away that may have the only other replicas, DER_NONEXIST for a rank without the pool's storage.
  */
-export async function prepareReturning(service: PoolService, change: TargetsChange): Promise<void> {
+async function prepareTargets(service: PoolService, change: TargetsChange, faultySource: FaultyDevice | undefined): Promise<void> {
   const { map, rebuild } = service;
   const returning = namedTargets(map, change).filter(isExcluded);
   if (!rebuild || returning.length === 0) return;
@@ -35,6 +58,10 @@ export async function prepareReturning(service: PoolService, change: TargetsChan
   await Promise.all(ranks.map(async ({ rank }) => service.duties?.sendMap(rank)));
   const outdated = await rolledBackRanks(service, ranks);
   if (change.source === 'detection') for (const rank of outdated) await checkNotDiverged(service, rank);
+  if (faultySource && outdated.length > 0) {
+    const why = `rank ${outdated} has gone back in time, but may hold the only other copies of the data on faulty device ${faultySource.uuid}`;
+    throw new DaosError('RF', `pool ${service.uuid}: ${why}; return that device to service first`);
+  }
 
   // an administrator's exclusion may have been for damaged storage, which an audit of object IDs would not notice
   const absent = absentTargets(map, absences);
@@ -47,14 +74,13 @@ export async function prepareReturning(service: PoolService, change: TargetsChan
     throw new DaosError('NO_PERM', `rank ${outdated} has gone back in time; set reintegration:data_sync to rebuild its data`);
   }
   if (mode === REINT_NO_DATA_SYNC) return;
-  const isIncremental = change.source === 'detection' || mode === REINT_INCREMENTAL;
+  const isUnrebuilt = returning.every((target) => target.status === DOWN && absent.includes(target));
+  const isIncremental = change.source === 'detection' || mode === REINT_INCREMENTAL || isUnrebuilt;
   // Stale replicas are deleted only as they are replaced, so a target that left the pool full may have no room for the first copy.
   const hadNoRoom = rebuild.status.errorStatus === NO_SPACE;
-  await rebuild.discard(ranks, { keepsReplicas: isIncremental && outdated.length === 0 && !hadNoRoom });
-  const isOut = ({ status }: PoolTarget): boolean => (status & (DOWN | DOWNOUT)) !== 0;
-  const emptied = outdated.filter((rank) =>
-    map.targets.every((target) => target.rank !== rank || (isOut(target) && returning.includes(target))),
-  );
+  await rebuild.discard(ranks, { keepsReplicas: faultySource !== undefined || (isIncremental && outdated.length === 0 && !hadNoRoom) });
+  // A target that stays out is refilled, or compared with its sources, whenever it returns.
+  const emptied = outdated.filter((rank) => !map.hasServingTarget(rank));
   await Promise.all(emptied.map(async (rank) => service.duties?.failures?.watch.discarded(rank)));
 }
 

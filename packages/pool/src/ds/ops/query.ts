@@ -6,6 +6,7 @@ import { FailId, getLogger } from '@daos/gurt';
 import { POOL_REBUILD_NONE, PoolQueryBit, type PoolQueryResult, type PoolTargetInfo, type PoolTargetState } from '../../types.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
 import { isDegraded } from '../health/tolerance.js';
+import { isLeftOut } from '../membership/map_plan.js';
 import { poolRetiredRanks, withoutRetired } from '../membership/retirement.js';
 import { POOL_GLOBAL_VERSION, PoolKey } from '../service/layout.js';
 import type { PoolService } from '../service/pool_service.js';
@@ -33,7 +34,7 @@ export async function poolQuery(service: PoolService, bits: number): Promise<Poo
     label: facts.label,
     targetCount: facts.targets.length,
     nodeCount: facts.ranks.length,
-    disabledTargetCount: facts.targets.filter(isExcluded).length,
+    disabledTargetCount: facts.targets.filter((target) => isExcluded(target) || isLeftOut(map, target)).length,
     isDegraded: facts.isDegraded,
     mapVersion: map.version,
     layoutVersion: facts.layoutVersion,

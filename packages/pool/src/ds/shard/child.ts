@@ -20,6 +20,7 @@ export const ChildOp = {
   POSTPONE: 'pool.childPostpone',
   STOP: 'pool.childStop',
   SUSPEND: 'pool.childSuspend',
+  DETACH: 'pool.childDetach',
   RESUME: 'pool.childResume',
   QUERY: 'pool.childQuery',
   MAP_VERSION: 'pool.childMapVersion',
@@ -45,6 +46,12 @@ export interface ChildStartArgs {
 }
 
 export type ChildResumeArgs = Omit<ChildStartArgs, 'mapVersion'>;
+
+export interface ChildDetachArgs {
+  readonly pool: Uuid;
+  /** Of the shard. Undefined closes a detached index. */
+  readonly dir: string | undefined;
+}
 
 export interface MapVersionArgs {
   readonly pool: Uuid;
@@ -143,6 +150,8 @@ export class PoolChildren {
   }
 
   report(pool: Uuid): TargetReport {
+    // what a detached index has decided is still open in the original, so it must not advance the horizon
+    if (this.isDetached(pool)) return {};
     const own = this.failing.has(pool) ? { isFailing: true, writeError: 'NVME_IO' } : undefined;
     // the hooks need an open shard
     if (own && !this.shard(pool).isOpen) return own;
@@ -195,6 +204,21 @@ export class PoolChildren {
   /** Closes a pool's shard, or keeps `start` from opening it, until `resume`. */
   suspend(pool: Uuid): Promise<void> {
     return this.add(pool).suspend();
+  }
+
+  /** See `TargetShard.detach`. DER_NONEXIST. */
+  async detach({ pool, dir }: ChildDetachArgs): Promise<void> {
+    const shard = this.shard(pool);
+    if (dir !== undefined) await shard.detach(dir);
+    else if (shard.isDetached) await shard.suspend();
+  }
+
+  isDetached(pool: Uuid): boolean {
+    return this.shards.get(pool)?.isDetached === true;
+  }
+
+  get hasFaultyDevice(): boolean {
+    return this.host.device?.state === 'FAULTY';
   }
 
   /** Opens a pool's shard again, on the current device. It stays suspended if that fails. */
@@ -287,6 +311,7 @@ export function startChildren(xs: TargetXstream, openData?: DataOpener): PoolChi
   xs.operation(ChildOp.POSTPONE, (pool: Uuid) => children.postpone(pool));
   xs.operation(ChildOp.STOP, (pool: Uuid) => children.stop(pool));
   xs.operation(ChildOp.SUSPEND, (pool: Uuid) => children.suspend(pool));
+  xs.operation(ChildOp.DETACH, (args: ChildDetachArgs) => children.detach(args));
   xs.operation(ChildOp.RESUME, (args: ChildResumeArgs) => children.resume(args));
   xs.operation(ChildOp.QUERY, (pool: Uuid) => children.query(pool));
   xs.operation(ChildOp.MAP_VERSION, (args: MapVersionArgs) => children.setMapVersion(args));

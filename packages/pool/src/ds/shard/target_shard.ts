@@ -15,6 +15,7 @@ import {
   type VosPool,
   type VosPoolInfo,
 } from '@daos/vos';
+import { vosDetachedRemove, vosIndexDetach } from '@daos/vos/internal';
 
 import { TargetLease } from '../lease/target_lease.js';
 import { logMetrics, logWriteMetrics } from '../service/log_metrics.js';
@@ -38,6 +39,8 @@ export interface DsPoolChild {
   readonly lease: TargetLease;
   /** Under the shard's data file. */
   readonly device: BioDevice | undefined;
+  /** See `TargetShard.detach`. */
+  readonly isDetached?: boolean;
 }
 
 /** What the shards of one target share. */
@@ -81,6 +84,8 @@ export class TargetShard {
   private isDamaged = false;
   /** An I/O error has stopped its modifications, and it has not been opened since. */
   private hasFailed = false;
+  /** The directory of the shard whose detached index is open. */
+  private detachedFrom: string | undefined;
   /** Never rejects. */
   private busy: Promise<unknown> = Promise.resolve();
   private readonly stopping = new AbortController();
@@ -119,22 +124,33 @@ export class TargetShard {
   start(place: ShardPlace): Promise<void> {
     return this.inTurn(async () => {
       this.place = place;
+      await vosDetachedRemove(place.dir);
       await this.activate(place);
     });
   }
 
   /** Closes it until the next `start`, because its device is faulty. */
   suspend(): Promise<void> {
+    return this.inTurn(() => this.withdraw());
+  }
+
+  /**
+   * Opens a copy of its index without the faulty device, until the next `suspend`. That serves no client. It decides the shard's open
+   * transactions, and tells returning targets what they have missed. Throws as `vosIndexDetach`.
+   */
+  detach(dir: string): Promise<void> {
     return this.inTurn(async () => {
-      // a faulty device fails the last flush; the log has what was acknowledged
-      await this.deactivate().catch((error: unknown) => log.warn(`pool ${this.pool} was not closed cleanly: ${String(error)}`));
-      this.refusal = new DaosError(
-        'NVME_IO',
-        `the device of target ${this.host.target} is faulty: replace it with "dmg storage replace nvme"`,
-      );
-      this.place = this.lastInfo = undefined;
-      this.isDamaged = this.hasFailed = false;
+      if (this.host.device?.state !== 'FAULTY' || this.stopping.signal.aborted || (this.open?.child.isDetached && !this.hasFailed)) return;
+      await this.withdraw();
+      const copy = await vosIndexDetach(dir, this.stopping.signal);
+      this.detachedFrom = dir;
+      this.lease.fault = this.refusal;
+      await this.activate({ dir: copy, dataPath: undefined });
     });
+  }
+
+  get isDetached(): boolean {
+    return this.detachedFrom !== undefined;
   }
 
   /** Cancels a rewrite, and closes it for good. */
@@ -205,6 +221,19 @@ export class TargetShard {
     const done = this.busy.then(work);
     this.busy = done.catch(() => undefined);
     return done;
+  }
+
+  private async withdraw(): Promise<void> {
+    const { detachedFrom } = this;
+    // a faulty device fails the last flush; the log has what was acknowledged
+    await this.deactivate().catch((error: unknown) => log.warn(`pool ${this.pool} was not closed cleanly: ${String(error)}`));
+    this.refusal = new DaosError(
+      'NVME_IO',
+      `the device of target ${this.host.target} is faulty: replace it with "dmg storage replace nvme"`,
+    );
+    this.place = this.lastInfo = this.detachedFrom = this.lease.fault = undefined;
+    this.isDamaged = this.hasFailed = false;
+    if (detachedFrom !== undefined) await vosDetachedRemove(detachedFrom);
   }
 
   private async activate(place: ShardPlace): Promise<void> {
@@ -317,6 +346,7 @@ function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | '
   return {
     ...parts,
     lease: shard.lease,
+    isDetached: shard.isDetached,
     get mapVersion() {
       return shard.mapVersion;
     },

@@ -1,7 +1,9 @@
 import { ComponentFlag, ComponentStatus, DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { isServing } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 import { getLogger, systemClock, type Timer } from '@daos/gurt';
 import { POOL_SYSTEM, dsPoolLookup, type ContainerAudit, type DsPool } from '@daos/pool/ds';
+import { prepareFaultyTargets } from '@daos/pool/internal';
 
 import { compareRuns, opOf, runText, type RunId } from '../run_id.js';
 import type { AuditArgs } from '../target/audit.js';
@@ -11,7 +13,7 @@ import type { TargetProgress } from '../target/target_run.js';
 /** A run whose leader has not asked for so long ends by itself. */
 const FORSAKEN_MS = 300_000;
 const LOOK_MS = 30_000;
-const { DOWN, DOWNOUT, NEW } = ComponentStatus;
+const { DOWN, DOWNOUT } = ComponentStatus;
 
 const log = getLogger('rebuild');
 
@@ -46,6 +48,7 @@ export class RebuildEngine {
         this.runs.set(pool, { id, isStarted: false, askedMs: systemClock.monotonicMs() });
         this.watch();
       }
+      await prepareFaultyTargets(this.xs.tls(POOL_SYSTEM), pool);
       await this.xs.onTargets<PrepareArgs, void>(RebuildTargetOp.PREPARE, { pool, version: id.version }, this.targetsOf(pool));
       return this.xs.hlc.get();
     });
@@ -57,7 +60,11 @@ export class RebuildEngine {
       const run = this.running(pool, id);
       if (run.isStarted) return;
       const map = this.mapOf(pool, id);
-      await this.xs.onTargets<StartArgs, void>(RebuildTargetOp.START, { pool, run: id, op: opOf(id), epoch, map }, this.targetsOf(pool));
+      await this.xs.onTargets<StartArgs, void>(
+        RebuildTargetOp.START,
+        { pool, run: id, op: opOf(id), epoch, map, leftAt: this.leftAt(pool) },
+        this.targetsOf(pool),
+      );
       run.isStarted = true;
       log.info(`pool ${pool}: ${runText(id)} started, covering data up to epoch ${epoch}`);
     });
@@ -99,7 +106,7 @@ export class RebuildEngine {
       const { rank } = this.xs.engine;
       for (const index of targets) {
         const target = map?.targetOf(rank, index);
-        if (target && (target.status & (DOWN | DOWNOUT | NEW)) === 0) {
+        if (isServing(target)) {
           throw new DaosError(
             'BUSY',
             `target ${index} of rank ${rank} is still in service in pool ${pool} (map ${map?.version}): exclude it first`,
@@ -118,6 +125,13 @@ export class RebuildEngine {
 
   close(): void {
     this.timer?.cancel();
+  }
+
+  /** See `RunSettings`. */
+  private leftAt(pool: Uuid): Epoch | undefined {
+    const { map, lease } = dsPoolLookup(this.xs, pool);
+    const { servedUntil } = lease.image.read();
+    return servedUntil === 0n || map?.hasTargetInService(this.xs.engine.rank) ? undefined : servedUntil;
   }
 
   /** A target whose device is replaced during a run has not begun it, and so makes the leader restart it. */

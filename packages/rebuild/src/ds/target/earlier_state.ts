@@ -5,7 +5,7 @@ import type { ShardPlace } from '@daos/placement';
 import { vosShardMaxWrite, type VosShardDigests, type VosShardDigestsRequest } from '@daos/vos';
 
 import { REBUILD_DIGESTS, REBUILD_MISSING, type MissingShardMessage } from '../../rpc.js';
-import { isUnreplicated, sourcesOfOwn } from './placement_plan.js';
+import { isUnreplicated, witnessesOfOwn } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { scanObjects } from './scan.js';
 
@@ -34,12 +34,10 @@ export async function digestsAt(
   return { dkeys, ...(object && { object }), ...(next && { next }) };
 }
 
-/** Own shards, and which they are at one source. */
+/** Own shards whose objects have the same first witness. */
 interface Asked {
   readonly container: Uuid;
-  readonly source: ShardPlace;
-  readonly own: UnitOid[];
-  readonly theirs: { oidHi: bigint; oidLo: bigint; shard: number; layoutVersion: number }[];
+  readonly shards: { readonly unit: UnitOid; readonly witnesses: readonly ShardPlace[] }[];
 }
 
 /** Has shards copied from their sources. */
@@ -54,38 +52,33 @@ export async function forgetMissing(context: RunContext, refill: Refill): Promis
   const asked = new Map<string, Asked>();
   await scanObjects(context, async (container, { oid: unit, since }, rules) => {
     if (since > settings.epoch || isUnreplicated(unit)) return;
-    const [source] = sourcesOfOwn(placement, unit, self, rules);
-    if (!source) return;
-    const key = `${container} ${source.targetId}`;
-    const of = asked.get(key) ?? { container, source, own: [], theirs: [] };
+    const witnesses = witnessesOfOwn(placement, unit, self, rules);
+    if (witnesses.length === 0) return;
+    const key = `${container} ${witnesses[0]?.targetId}`;
+    const of = asked.get(key) ?? { container, shards: [] };
     asked.set(key, of);
-    of.own.push(unit);
-    of.theirs.push({ oidHi: unit.oid.hi, oidLo: unit.oid.lo, shard: source.shard, layoutVersion: unit.layoutVersion });
-    if (of.own.length < ASKED_MAX) return;
+    if (of.shards.push({ unit, witnesses }) < ASKED_MAX) return;
     asked.delete(key);
     await forgetOf(context, of, refill);
   });
   for (const of of asked.values()) await forgetOf(context, of, refill);
 }
 
-async function forgetOf(context: RunContext, { container, source, own, theirs }: Asked, refill: Refill): Promise<void> {
+async function forgetOf(context: RunContext, asked: Asked, refill: Refill): Promise<void> {
+  const { container } = asked;
   const { xs, settings } = context;
-  const { pool, run, epoch } = settings;
+  const { pool, epoch } = settings;
   const retry = context.patience((error) => Retry.isSilent(error) || isDaosError(error, 'NONEXIST', 'STALE'));
-  const to = { rank: source.rank, tag: targetTag(source.target) };
   for (;;) {
     context.checkRunning();
     // destroyed meanwhile
     if (!(await context.placeRulesNow(container))) return;
     try {
-      const { output } = await xs.cart.call(to, REBUILD_MISSING, { pool, run, container, shards: theirs }, { timeoutMs: TIMEOUT_MS });
       const rewritten: MissingShardMessage[] = [];
-      for (const [i, unit] of own.entries()) {
-        const there = theirs[i];
-        if (!there || !output.isMissing[i]) continue;
+      for (const { unit, witnesses } of await missingEverywhere(context, asked)) {
         await dsContShard(xs, pool, container, async (vos) => {
           if (vosShardMaxWrite(vos, unit) <= epoch) await vos.discard({ lo: 0n, hi: epoch }, unit, { signal: context.signal });
-          else rewritten.push({ ...there, container, shard: unit.shard, sources: [source.targetId, there.shard] });
+          else rewritten.push({ ...wireOf(unit), container, sources: witnesses.flatMap(({ targetId, shard }) => [targetId, shard]) });
         });
       }
       return await refill(rewritten);
@@ -94,4 +87,23 @@ async function forgetOf(context: RunContext, { container, source, own, theirs }:
       await retry(error);
     }
   }
+}
+
+async function missingEverywhere({ xs, settings: { pool, run } }: RunContext, { container, shards }: Asked): Promise<Asked['shards']> {
+  const targets = new Map(shards.flatMap(({ witnesses }) => witnesses.map((place) => [place.targetId, place] as const)));
+  const missing = new Set(shards);
+  for (const { rank, target, targetId } of targets.values()) {
+    const there = [...missing].flatMap((own) =>
+      own.witnesses.flatMap((place) => (place.targetId === targetId ? { own, shard: place.shard } : [])),
+    );
+    if (there.length === 0) continue;
+    const input = { pool, run, container, shards: there.map(({ own, shard }) => ({ ...wireOf(own.unit), shard })) };
+    const { output } = await xs.cart.call({ rank, tag: targetTag(target) }, REBUILD_MISSING, input, { timeoutMs: TIMEOUT_MS });
+    for (const [i, { own }] of there.entries()) if (!output.isMissing[i]) missing.delete(own);
+  }
+  return [...missing];
+}
+
+function wireOf({ oid, shard, layoutVersion }: UnitOid): Omit<MissingShardMessage, 'container' | 'sources'> {
+  return { oidHi: oid.hi, oidLo: oid.lo, shard, layoutVersion };
 }

@@ -1,4 +1,5 @@
-import { ComponentStatus, objectIdClass, type UnitOid } from '@daos/common';
+import { objectIdClass, type UnitOid } from '@daos/common';
+import { isReturning } from '@daos/common/internal';
 import type { Placement, ShardPlace } from '@daos/placement';
 
 /** A target's place in the pool. */
@@ -79,13 +80,15 @@ function sourcesOf({ oid }: UnitOid, shard: number, readable: readonly ShardPlac
   return [...same, ...others.map((_, i) => others[(shard + i) % others.length] as ShardPlace)];
 }
 
-/** Where a shard of this target can be read that it has to fill; nowhere when it has not. */
-export function sourcesOfOwn(placement: Placement, unit: UnitOid, self: Self, rules: Rules): readonly ShardPlace[] {
+/** The places that know whether an object still exists of which this target has to fill a shard; none when it has not. */
+export function witnessesOfOwn(placement: Placement, unit: UnitOid, self: Self, rules: Rules): readonly ShardPlace[] {
   const { oid, shard, layoutVersion } = unit;
   const isOwn = (place: ShardPlace): boolean => isAt(place, self) && place.shard === shard;
   const readable = readableGroup(placement, unit, rules);
   if (readable.some(isOwn) || !placement.placeObject(oid, { ...rules, layoutVersion }).shards.some(isOwn)) return [];
-  return sourcesOf(unit, shard, readable);
+  const [source] = sourcesOf(unit, shard, readable);
+  // any one shard of an erasure-coded group may have nothing of the object
+  return source ? [source] : readable.length >= objectIdClass(oid).dataCells ? readable : [];
 }
 
 /** Whether an object of this class has one replica of everything. */
@@ -98,6 +101,7 @@ export function isUnreplicated({ oid }: UnitOid): boolean {
  * Whether the pool still counts on a shard that this target has. `isFailed`: a rebuild has failed, and what it has filled counts for nothing.
  * Where no replica is in service, whatever there is counts: it may be all that was written since the others went. So do the replicas on a
  * target that returns from a failure (`REBUILD_DISCARD`): an only replica is the data itself, and others are compared with their sources.
+ * What its stand-ins have received counts until it is back in service, because the sources may fail.
  */
 export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules: Rules, isFailed: boolean): boolean {
   const { oid, shard, layoutVersion } = unit;
@@ -105,8 +109,12 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
   const readable = readableGroup(placement, unit, rules);
   if (readable.length === 0 || readable.some(isOwn)) return true;
   const target = placement.map.targetOf(self.rank, self.target);
-  if (objectIdClass(oid).kind === 'rp' && target?.status === ComponentStatus.UP && target.flags !== 0) return true;
-  return !isFailed && placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true }).shards.some(isOwn);
+  const { kind, dataCells } = objectIdClass(oid);
+  if (isReturning(target) && (kind === 'rp' || readable.length >= dataCells)) return true;
+  const { shards } = placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true });
+  if (!isFailed) return shards.some(isOwn);
+  // a destination starts empty
+  return shards[shard]?.reintegrating === true && !placement.placeObject(oid, { ...rules, layoutVersion }).shards.some(isOwn);
 }
 
 /** How many fault domains a shard's redundancy group can lose in the worst case; shards that share a domain fail together. */

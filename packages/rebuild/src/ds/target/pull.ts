@@ -8,6 +8,7 @@ import {
   type UnitOid,
   type Uuid,
 } from '@daos/common';
+import { isReturning } from '@daos/common/internal';
 import { dsContShard } from '@daos/container/ds';
 import { dsDtx } from '@daos/dtx/ds';
 import { ReqType } from '@daos/engine';
@@ -23,7 +24,8 @@ import {
   type VosShardExport,
 } from '@daos/vos';
 
-import type { MissingShardMessage } from '../../rpc.js';
+import { REBUILD_READ_INDEX, type MissingShardMessage } from '../../rpc.js';
+import { ShardSalvage } from '../salvage/shard_salvage.js';
 import { ClientWatch } from './client_watch.js';
 import { digestsAt, forgetMissing, mayHaveEarlierState } from './earlier_state.js';
 import { readList } from './list_calls.js';
@@ -52,6 +54,8 @@ export class Pull {
   private readonly slots = new Semaphore(OBJECTS_MAX);
   private readonly turns: Turns;
   private readonly reads: ShardReads;
+  private readonly indexReads: ShardReads;
+  private readonly salvageReads: ShardReads;
   private readonly lost: LostShards;
   private readonly copying = new Set<Promise<void>>();
   /** By container: until when what is here goes before a copy; undefined: the container is gone. */
@@ -64,6 +68,8 @@ export class Pull {
     const clients = new ClientWatch(() => xs.sched.clientIoCount(pool));
     this.turns = new Turns(xs.sched.request({ type: ReqType.MIGRATE, pool }), clients);
     this.reads = new ShardReads(xs, pool, run, clients);
+    this.indexReads = new ShardReads(xs, pool, run, clients, REBUILD_READ_INDEX);
+    this.salvageReads = new ShardReads(xs, pool, run, clients);
     this.lost = new LostShards(context);
   }
 
@@ -120,6 +126,7 @@ export class Pull {
   private async fillOnce(shard: MissingShardMessage): Promise<void> {
     const { context } = this;
     const { container } = shard;
+    if (context.child.isDetached) throw new DaosError('NVME_IO', `the device of target ${context.self.target} is faulty`);
     const settled = await this.prepare(container);
     if (settled === undefined) return;
     const places = this.sourcesOf(shard);
@@ -127,19 +134,49 @@ export class Pull {
       await this.lost.inTurn(() => this.restore(shard, places));
       return;
     }
+    const salvage = this.salvageOf(shard);
+    const attempts = places.map((source) => ({ source, copy: (vos: VosContainer) => this.copyFrom(vos, shard, source, settled, true) }));
     // what is damaged everywhere is copied as it is: readers are told, and nothing else of the object is lost
-    const sources = [...places.map((source) => ({ source, verifies: true })), ...places.map((source) => ({ source, verifies: false }))];
-    for (const [i, { source, verifies }] of sources.entries()) {
+    for (const source of places) {
+      attempts.push({
+        source,
+        copy: (vos) => (salvage ? this.salvageFrom(vos, shard, source, salvage) : this.copyFrom(vos, shard, source, settled, false)),
+      });
+    }
+    let silence: DaosError | undefined;
+    for (const [i, { source, copy }] of attempts.entries()) {
       context.checkRunning();
+      // a replica that has not replied may be sound
+      if (i === places.length && silence && salvage) throw silence;
       try {
-        await dsContShard(context.xs, context.settings.pool, container, (vos) => this.copyFrom(vos, shard, source, settled, verifies));
+        await dsContShard(context.xs, context.settings.pool, container, copy);
         context.counts.objects++;
         return;
       } catch (error) {
-        if (i + 1 === sources.length || !isDaosError(error) || !(Retry.isSilent(error) || Retry.isDamaged(error))) throw error;
+        if (i + 1 === attempts.length || !isDaosError(error) || !(Retry.isSilent(error) || Retry.isDamaged(error))) throw error;
+        if (Retry.isSilent(error)) silence = error;
+        if (error.der === 'NVME_IO') salvage?.detached.add(source.targetId);
         log.warn(`object ${shard.oidHi}.${shard.oidLo} cannot be read on rank ${source.rank}, trying another replica: ${error.message}`);
       }
     }
+  }
+
+  /** Undefined unless this target returns from a failure. */
+  private salvageOf({ container, oidHi: hi, oidLo: lo, shard, layoutVersion }: MissingShardMessage): ShardSalvage | undefined {
+    const { context } = this;
+    if (!isReturning(context.settings.map.targetOf(context.self.rank, context.self.target))) return undefined;
+    return new ShardSalvage(context, this.salvageReads, container, { oid: { hi, lo }, shard, layoutVersion });
+  }
+
+  private async salvageFrom(vos: VosContainer, shard: MissingShardMessage, source: ShardPlace, salvage: ShardSalvage): Promise<void> {
+    const there = { oid: { hi: shard.oidHi, lo: shard.oidLo }, shard: source.shard, layoutVersion: shard.layoutVersion };
+    await this.lost.inTurn(() =>
+      this.copy(vos, shard, {
+        settled: isUnreplicated(there) ? 0n : this.context.settings.epoch,
+        read: async (request) => salvage.repair(await this.readOwned(source, shard.container, there, request, salvage)),
+      }),
+    );
+    await salvage.checkLosses(vos);
   }
 
   /** Fills a shard with what all others of its group tell; goes on without those that cannot be read, as long as the rest will do. */
@@ -151,6 +188,8 @@ export class Pull {
     // aggregation leaves these objects as they are; what was here before a failure goes
     const settled = mayHaveEarlierState(context) ? settings.epoch : 0n;
     const doubts = new VosDoubts();
+    const salvage = this.salvageOf(shard);
+    const unreadable: SourceLost[] = [];
     for (let sources = places; ;) {
       try {
         const restored = await lost.restored(
@@ -158,22 +197,33 @@ export class Pull {
           { oid, shard: shard.shard, layoutVersion },
           sources,
           async (source, there, request) => {
-            const part = await this.read(source, container, there, request);
-            // how much of it stays in memory is up to the one who asked
-            this.reads.written(part);
-            if (this.reads.mayHaveDoubts(container)) doubts.note(part);
+            const part = await this.readOwned(source, container, there, request, salvage);
+            if (this.reads.mayHaveDoubts(container) || salvage?.detached.size) doubts.note(part);
             return part;
           },
         );
         if (restored) {
-          await dsContShard(xs, settings.pool, container, (vos) =>
-            this.copy(vos, shard, { settled, read: async (request) => doubts.mark(await restored.read(request)) }),
-          );
+          const read = async (request: VosShardExport): Promise<VosExported> => {
+            const part = await restored.read(request);
+            return doubts.mark(salvage ? await salvage.repair(part) : part);
+          };
+          await dsContShard(xs, settings.pool, container, async (vos) => {
+            await this.copy(vos, shard, { settled, read });
+            await salvage?.checkLosses(vos);
+          });
         }
         context.counts.objects++;
         return;
       } catch (error) {
-        if (!(error instanceof SourceLost) || sources.length <= objectIdClass(oid).dataCells) throw error;
+        if (!(error instanceof SourceLost)) throw error;
+        unreadable.push(error);
+        if (sources.length <= objectIdClass(oid).dataCells) {
+          const other = unreadable.find(({ der, source }) => der !== 'NVME_IO' || salvage?.detached.has(source.targetId));
+          if (!salvage || other) throw other ?? error;
+          for (const { source } of unreadable.splice(0)) salvage.detached.add(source.targetId);
+          sources = places;
+          continue;
+        }
         log.warn(
           `object ${oid.hi}.${oid.lo} cannot be read on rank ${error.source.rank}, reconstructing from other shards: ${error.message}`,
         );
@@ -196,12 +246,33 @@ export class Pull {
     });
   }
 
-  private async read(source: ShardPlace, container: Uuid, there: UnitOid, request: VosShardExport, isLent = false): Promise<VosExported> {
+  /** How much of the part stays in memory is up to the caller. */
+  private async readOwned(
+    source: ShardPlace,
+    container: Uuid,
+    there: UnitOid,
+    request: VosShardExport,
+    salvage: ShardSalvage | undefined,
+  ): Promise<VosExported> {
+    const reads = salvage?.detached.has(source.targetId) ? this.indexReads : this.reads;
+    const part = await this.read(source, container, there, request, false, reads);
+    reads.written(part);
+    return part;
+  }
+
+  private async read(
+    source: ShardPlace,
+    container: Uuid,
+    there: UnitOid,
+    request: VosShardExport,
+    isLent: boolean,
+    reads = this.reads,
+  ): Promise<VosExported> {
     const { context } = this;
     context.checkRunning();
     // ends the work in a container that is about to be destroyed here; whoever begins has looked
     if (request.anchor) await dsContShard(context.xs, context.settings.pool, container, () => undefined);
-    return this.reads.read(source, container, there, request, isLent);
+    return reads.read(source, container, there, request, isLent);
   }
 
   private async copy(vos: VosContainer, shard: MissingShardMessage, from: CopyOrigin): Promise<void> {

@@ -4,6 +4,7 @@ import { dsDtx } from '@daos/dtx/ds';
 import type { Xstream } from '@daos/engine';
 import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard } from '@daos/pool/ds';
 import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
+import { vosDtxDissolve } from '@daos/vos/internal';
 
 import { REBUILD_ANNOUNCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
 import { serveRepair } from '../reconcile/repair.js';
@@ -51,6 +52,8 @@ export interface StartArgs {
   readonly epoch: Epoch;
   /** Encoded. */
   readonly map: Uint8Array;
+  /** See `RunSettings`. */
+  readonly leftAt: Epoch | undefined;
 }
 
 export interface SealArgs {
@@ -80,14 +83,14 @@ class RebuildTarget {
     for (const container of vos.containerList()) dsDtx(this.xs).opened({ pool, container });
   }
 
-  start({ pool, run, op, epoch, map }: StartArgs): void {
+  start({ pool, run, op, epoch, map, leftAt }: StartArgs): void {
     // The engine repeats this if another target failed to start. A second run would lose the announcements so far.
     const running = this.runs.get(pool);
     if (running && compareRuns(run, running.settings.run) === 0) return;
     this.xs.hlc.receive(epoch);
     // what is newer is not copied: overwritten values may give their space back
     if (op === RebuildOp.REBUILD) this.still.get(pool)?.upTo(epoch);
-    this.runs.set(pool, new TargetRun(this.xs, { pool, run, op, epoch, map: PoolMap.decode(map, run.version) }));
+    this.runs.set(pool, new TargetRun(this.xs, { pool, run, op, epoch, leftAt, map: PoolMap.decode(map, run.version) }));
   }
 
   /** DER_NONEXIST when nothing was begun. */
@@ -114,7 +117,7 @@ class RebuildTarget {
       await whenFree(() =>
         dsContShard(this.xs, pool, container, async (shard) => {
           const isSpared = spared.includes(container);
-          if (!isSpared) await decideOpen(shard);
+          if (!isSpared) await decideOpen(shard, keepsReplicas);
           if (isSpared && !keepsReplicas) await discardObjects(shard, (oid) => !isUnreplicated(oid));
           else if (!isSpared && keepsReplicas) await discardObjects(shard, isUnreplicated);
           else if (!isSpared) await shard.discard({ lo: 0n, hi: EPOCH_MAX });
@@ -162,13 +165,18 @@ async function whenFree(work: () => Promise<void>): Promise<void> {
 
 /**
  * What the target was writing when it left was decided without it, and comes with the copies. Nothing may stay of that, or it would be asked for
- * when nobody remembers it any more.
+ * when nobody remembers it any more. With `keepsWrites` its data stays, as possibly the only copy, until it is compared with the sources.
  */
-async function decideOpen(shard: VosContainer): Promise<void> {
+async function decideOpen(shard: VosContainer, keepsWrites: boolean): Promise<void> {
   const open = [...vosDtxActive(shard)];
   const committed = open.filter(({ isCommittable }) => isCommittable).map(({ id }) => id);
   if (committed.length > 0) await shard.dtxCommit(committed);
   const undecided = open.filter(({ isCommittable }) => !isCommittable);
+  if (keepsWrites)
+    await vosDtxDissolve(
+      shard,
+      undecided.map(({ id }) => id),
+    );
   await Promise.all(
     undecided.map(({ id, epoch }) =>
       shard.dtxAbort(id, epoch).catch((error: unknown) => {

@@ -2,7 +2,7 @@ import { DaosError, Retry, isDaosError, type Epoch, type PoolMap, type Uuid } fr
 import { dsContPlacement } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
 import { poolPlacement, type Placement } from '@daos/placement';
-import { dsPoolChildLookup, type DsPoolChild } from '@daos/pool/ds';
+import { dsPoolChildLookup, withoutReturning, type DsPoolChild } from '@daos/pool/ds';
 
 import type { RebuildOp } from '../../rpc.js';
 import type { RunId } from '../run_id.js';
@@ -22,6 +22,8 @@ export interface RunSettings {
   readonly op: RebuildOp;
   readonly epoch: Epoch;
   readonly map: PoolMap;
+  /** If this whole rank is out of service: it has received all writes up to this epoch. */
+  readonly leftAt?: Epoch | undefined;
 }
 
 /** Nothing that is waited for takes so long unless it never ends. */
@@ -33,6 +35,8 @@ const PAUSE_MS_MAX = 1000;
 export class RunContext {
   readonly counts: RunCounts = { found: 0, objects: 0, records: 0, bytes: 0 };
   readonly placement: Placement;
+  /** Without the targets that are being filled. */
+  readonly settled: Placement;
   readonly self: Self;
   readonly child: DsPoolChild;
   private readonly stopped = new AbortController();
@@ -44,6 +48,7 @@ export class RunContext {
     readonly settings: RunSettings,
   ) {
     this.placement = poolPlacement(settings.map);
+    this.settled = poolPlacement(withoutReturning(settings.map));
     this.self = { rank: xs.engine.rank, target: xs.target };
     this.child = dsPoolChildLookup(xs, settings.pool);
   }

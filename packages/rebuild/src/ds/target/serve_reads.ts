@@ -2,7 +2,7 @@ import { DaosError, isDaosError, objectTypeFlavours, type Epoch, type ObjectId, 
 import { dsContShard } from '@daos/container/ds';
 import { dsDtx } from '@daos/dtx/ds';
 import { ReqType, type Xstream } from '@daos/engine';
-import { checkServer, dsPoolChildLookup } from '@daos/pool/ds';
+import { POOL_CHILDREN, checkServer, dsPoolChildLookup } from '@daos/pool/ds';
 import {
   vosShardDigests,
   vosShardExport,
@@ -15,7 +15,15 @@ import {
   type VosShardExport,
 } from '@daos/vos';
 
-import { REBUILD_DIGESTS, REBUILD_MISSING, REBUILD_READ, REBUILD_READ_DOUBTS, type ReadPart, type WantedPart } from '../../rpc.js';
+import {
+  REBUILD_DIGESTS,
+  REBUILD_MISSING,
+  REBUILD_READ,
+  REBUILD_READ_DOUBTS,
+  REBUILD_READ_INDEX,
+  type ReadPart,
+  type WantedPart,
+} from '../../rpc.js';
 import type { RunId } from '../run_id.js';
 import { REPLY_BYTES_MAX } from './shard_reads.js';
 
@@ -29,7 +37,7 @@ type Doubts = Pick<VosShardExport, 'isInDoubt'>;
 
 /** Serves other targets that fill shards with what this one has. `checkRun` returns a run's epoch, or throws if this target is not in it. */
 export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => Epoch): void {
-  for (const rpc of [REBUILD_READ, REBUILD_READ_DOUBTS]) serveParts(xs, rpc, checkRun);
+  for (const rpc of [REBUILD_READ, REBUILD_READ_DOUBTS, REBUILD_READ_INDEX]) serveParts(xs, rpc, checkRun);
   xs.handle(
     REBUILD_DIGESTS,
     async (request) => {
@@ -68,6 +76,8 @@ function serveParts(xs: Xstream, rpc: typeof REBUILD_READ, checkRun: (pool: Uuid
     async (request) => {
       checkServer(rpc.name, request);
       const { pool, run, container, parts: wanted } = request.input;
+      const isIndexOnly = rpc === REBUILD_READ_INDEX;
+      if (isIndexOnly) checkDetached(xs, pool);
       checkRun(pool, run);
       const parts: ReadPart[] = [];
       const data: Uint8Array[] = [];
@@ -77,7 +87,12 @@ function serveParts(xs: Xstream, rpc: typeof REBUILD_READ, checkRun: (pool: Uuid
       };
       const turns = xs.sched.request({ type: ReqType.MIGRATE, pool });
       const reading = dsContShard(xs, pool, container, async (vos) => {
-        const reader = new ReplyReader(vos, loans, () => turns.yield(), rpc === REBUILD_READ_DOUBTS ? doubtsOf(xs, pool, container) : {});
+        const reader = new ReplyReader(
+          vos,
+          loans,
+          () => turns.yield(),
+          rpc === REBUILD_READ ? {} : { ...doubtsOf(xs, pool, container), isIndexOnly },
+        );
         for (const part of wanted) {
           const read = await reader.read(part);
           parts.push(read.part);
@@ -101,6 +116,12 @@ function serveParts(xs: Xstream, rpc: typeof REBUILD_READ, checkRun: (pool: Uuid
   );
 }
 
+function checkDetached(xs: Xstream, pool: Uuid): void {
+  const children = xs.tls(POOL_CHILDREN);
+  if (!children.hasFaultyDevice) throw new DaosError('NVME_IO', `target ${xs.target} cannot read its data, but its device is not faulty`);
+  if (!children.isDetached(pool)) throw new DaosError('STALE', `the device of target ${xs.target} has failed: the run must restart`);
+}
+
 function doubtsOf(xs: Xstream, pool: Uuid, container: Uuid): Doubts {
   return { isInDoubt: (dtx) => dsDtx(xs).isInDoubt({ pool, container }, dtx) };
 }
@@ -115,7 +136,7 @@ class ReplyReader {
     private readonly vos: VosContainer,
     private readonly loans: VosLoan[],
     private readonly nextTurn: () => Promise<unknown>,
-    private readonly doubts: Doubts,
+    private readonly options: Pick<VosShardExport, 'isInDoubt' | 'isIndexOnly'>,
   ) {}
 
   get isFull(): boolean {
@@ -155,7 +176,7 @@ class ReplyReader {
       verifies,
       loans: this.loans,
       bytesMax: REPLY_BYTES_MAX - this.bytes,
-      ...this.doubts,
+      ...this.options,
       ...(dkeys && { dkeys }),
       ...(anchor && { anchor }),
     });

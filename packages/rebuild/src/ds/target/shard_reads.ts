@@ -63,6 +63,8 @@ export class ShardReads {
     private readonly pool: Uuid,
     private readonly run: RunId,
     private readonly clients: Pick<ClientWatch, 'isPresent'>,
+    /** For all reads. Default: the oldest one that will do. */
+    private readonly rpc?: typeof REBUILD_READ,
   ) {}
 
   /** What `vosShardExport` answers there, or the call. With `isLent` nobody may refer to values of the part after `written`. */
@@ -132,7 +134,7 @@ export class ShardReads {
         anchor,
       }),
     );
-    const rpc = this.mayHaveDoubts(container) && !this.oldRanks.has(source.rank) ? REBUILD_READ_DOUBTS : REBUILD_READ;
+    const rpc = this.rpc ?? (this.mayHaveDoubts(container) && !this.oldRanks.has(source.rank) ? REBUILD_READ_DOUBTS : REBUILD_READ);
     const lent = isLent ? this.memory.lend() : undefined;
     try {
       const to = { rank: source.rank, tag: targetTag(source.target) };

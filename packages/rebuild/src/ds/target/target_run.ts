@@ -2,8 +2,6 @@ import { DaosError, isDaosError } from '@daos/common';
 import { isInService } from '@daos/common/internal';
 import type { TargetXstream } from '@daos/engine';
 import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
-import { poolPlacement } from '@daos/placement';
-import { withoutReturning } from '@daos/pool/ds';
 import { POOL_CHILDREN } from '@daos/pool/ds';
 
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
@@ -95,9 +93,8 @@ export class TargetRun {
 
   private async scan(): Promise<void> {
     const { context, lists } = this;
-    const { placement, self, counts, settings } = context;
+    const { placement, settled, self, counts, settings } = context;
     if (isInService(settings.map.targetOf(self.rank, self.target))) {
-      const settled = poolPlacement(withoutReturning(settings.map));
       const findings = new Findings(context);
       await scanObjects(context, async (container, { oid: unit, since }, rules) => {
         findings.checkSpread(container, unit, rules);
