@@ -173,7 +173,7 @@ const valueOf = (key: string) => Buffer.alloc(300_001, key);
       await cont.close();
       for (const verb of ['create-snap', 'query', 'destroy'])
         expect(await temp.daos(['container', verb, 'tank', 'meanwhile'])).toMatchObject({ code: 0 });
-      await expect(users.dmg('pool create more --scm-size=200MB --nvme-size=200MB')).rejects.toThrow(/is faulty: replace it/);
+      for (const command of ['create more --size=50%', 'destroy more']) await users.dmg(`pool ${command}`);
       plug(path);
       await replace('NEW');
     });

@@ -32,6 +32,12 @@ describe('a rank of which one target is excluded', () => {
     expect((await putAll()).filter(({ status }) => status === 'fulfilled')).toEqual([]);
   });
 
+  it("counts for the redundancy of S3's keys", async () => {
+    expect(await temp.daos(['s3', 'create-key', 'tank'])).toMatchObject({ code: 0 });
+    expect((await temp.daos(['container', 'get-prop', 'tank', 's3_keys'])).stdout).toMatch(/rd_fac.*1 *$/m);
+    expect(await temp.daos(['container', 'destroy', 'tank', 's3_keys'])).toMatchObject({ code: 0 });
+  });
+
   it('is drained with its system', async () => {
     expect(await users.dmg('system drain --ranks 1')).toMatch(/tank +1 +OK/);
     await users.rebuilt(2);

@@ -1,6 +1,6 @@
 import { CLUSTER_BYTES } from '@daos/bio/internal';
 import { MgmtMethod } from '@daos/drpc';
-import { SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
+import { NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
 
 import type { EngineInstance } from './instance.js';
 import { folderCapacity, type TierCapacity } from './storage.js';
@@ -16,18 +16,26 @@ export interface DeviceCapacity {
   readonly freeBytes: bigint;
 }
 
-/** The data devices that have targets. Unless the tier is one directory, only a running engine knows them. */
+/** The working data devices that have targets, or else the faulty ones without space. Unless the tier is one directory, only a running engine knows them. */
 export async function deviceCapacities(instance: EngineInstance): Promise<DeviceCapacity[]> {
   const { data, targets } = instance.config;
   const [path, ...others] = instance.storage.dataFolders;
+  const listed =
+    data && instance.state === 'Ready'
+      ? await instance.requireClient().call(MgmtMethod.SMD_LIST_DEVS, SmdDevReq, {}, SmdDevResp)
+      : undefined;
+  const used = listed?.devices.filter(({ tgtIds }) => tgtIds.length > 0) ?? [];
+  const working = used.filter(({ ctrlr }) => ctrlr?.devState !== NvmeDevState.EVICTED && ctrlr?.devState !== NvmeDevState.UNPLUGGED);
+  if (used.length > 0 && working.length === 0) {
+    return used.map(({ uuid, ctrlr, tgtIds }) => ({ uuid, path: ctrlr?.pciAddr ?? '', targets: tgtIds, totalBytes: 0n, freeBytes: 0n }));
+  }
   if (data && path !== undefined && others.length === 0) {
     return [{ uuid: instance.uuid ?? '', path, targets: [...Array(targets).keys()], ...(await folderCapacity(path, data.sizeBytes)) }];
   }
-  if (!data || instance.state !== 'Ready') return [];
-  const { devices } = await instance.requireClient().call(MgmtMethod.SMD_LIST_DEVS, SmdDevReq, {}, SmdDevResp);
+  if (!data) return [];
   const isRaw = data.storageClass === 'kdev';
-  return devices
-    .filter(({ tgtIds, totalBytes }) => tgtIds.length > 0 && totalBytes > 0n)
+  return working
+    .filter(({ totalBytes }) => totalBytes > 0n)
     .map(({ uuid, ctrlr, tgtIds, totalBytes, availBytes }) => ({
       uuid,
       path: ctrlr?.pciAddr ?? '',

@@ -23,6 +23,8 @@ export interface RankUsage {
   readonly scm: TierUsage;
   /** Undefined when the rank has no block devices. */
   readonly data: TierUsage | undefined;
+  /** All of its data devices are. */
+  readonly isFaulty?: boolean;
 }
 
 /** Bytes that pools take of one tier of a rank. */
@@ -37,8 +39,13 @@ export async function localUsage(instance: EngineInstance, pools: readonly PoolR
   const { rank } = instance;
   const allocated = (tier: number) => (rank === undefined ? 0n : allocatedBytes(pools, rank, tier));
   const scm = tierUsage(await instance.storage.scmCapacity(), allocated(0), grows);
-  const data = instance.config.data && dataCapacity(await deviceCapacities(instance), instance.config.targets);
-  return { scm, data: data && tierUsage(data, allocated(1), grows) };
+  const devices = await deviceCapacities(instance);
+  const data = instance.config.data && dataCapacity(devices, instance.config.targets);
+  return { scm, data: data && tierUsage(data, allocated(1), grows && !areFaulty(devices)), isFaulty: areFaulty(devices) };
+}
+
+function areFaulty(devices: readonly { readonly totalBytes: bigint }[]): boolean {
+  return devices.length > 0 && devices.every(({ totalBytes }) => totalBytes === 0n);
 }
 
 /** Configured size less reserve and pools, but no more than the disk can still store. */
@@ -73,5 +80,6 @@ export async function rankUsage(
   return {
     scm: minus(mount.totalBytes, mount.usableBytes, 0),
     data: devices.length > 0 ? minus(sum('totalBytes'), sum('usableBytes'), 1) : undefined,
+    isFaulty: areFaulty(devices),
   };
 }

@@ -72,6 +72,8 @@ function addDevices(host: string, response: StorageScanResp, wanted: RankSet, fo
       if (device.roleBits !== 0) hasRoles = true;
       if (device.roleBits !== 0 && (device.roleBits & ROLE_DATA) === 0) continue;
       if (controller.devState === NvmeDevState.NEW) continue;
+      // a rank whose devices are all faulty lists them without a size, and gets no pool
+      if (device.tgtIds.length > 0 && device.totalBytes === 0n) continue;
       if (controller.devState !== NvmeDevState.NORMAL) {
         throw new Error(
           `device ${controller.pciAddr} of host ${host} is not usable (state ${NvmeDevState[controller.devState] ?? 'unknown'})`,

@@ -2,7 +2,8 @@ import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, PoolProp, TierSplit, isDaosError, isUuid, type Uuid } from '@daos/common';
 import { failPoint, type Xstream } from '@daos/engine';
 import { FailId, errorMessage, getLogger } from '@daos/gurt';
-import { dsPoolSvcCreate, dsPoolSvcSetProp } from '@daos/pool/ds';
+import { POOL_SYSTEM, dsPoolSvcCreate, dsPoolSvcSetProp } from '@daos/pool/ds';
+import { dsPoolSvcOmit, faultyDevicesOf } from '@daos/pool/internal';
 import type { PoolCreateReq, PoolCreateResp } from '@daos/proto/mgmt/pool';
 
 import { MGMT_TGT_CREATE, MGMT_TGT_DESTROY } from '../rpc.js';
@@ -38,6 +39,8 @@ export async function mgmtPoolCreate(xs: Xstream, request: PoolCreateReq): Promi
   try {
     await createTargets(xs, ranks, { poolUuid, ...perTarget });
     const service = await createService(xs, poolUuid, ranks, request);
+    const faulty = await faultyDevicesOf(xs.tls(POOL_SYSTEM), ranks);
+    if (faulty.length > 0) await dsPoolSvcOmit(xs, { poolUuid, svcRanks: service.svcRanks, timeoutMs: SERVICE_CREATE_TIMEOUT_MS }, faulty);
     if (request.shareTiers && !request.properties.some(({ number }) => number === PoolProp.TIER_SPLIT)) {
       await shareTiers(xs, poolUuid, service.svcRanks);
     }

@@ -15,6 +15,7 @@ import {
   faultNoRanks,
   faultTooFewDomains,
 } from '../../faults.js';
+import type { RankUsage } from '../../system/capacity.js';
 import { isCheckerEnabled } from '../../system/check_state.js';
 import { countFaultDomains, encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
@@ -60,11 +61,11 @@ export class PoolCreator {
     if (existing) return this.answerExisting(existing);
     refuseDestroyedUuid(db.state, request.uuid);
     const label = checkLabel(db, request);
-    const members = chooseMembers(db.state.members, request);
-    const ranks = members.map((member) => member.rank);
+    const usages = await this.chooseRanks(db.state.members, request);
+    const ranks = [...usages.keys()];
     checkReplicas(request.numSvcReps, ranks.length);
     checkRedundancy(request, db.state.members, ranks);
-    const tierBytes = await this.sizes(request, members);
+    const tierBytes = await this.sizes(request, usages);
     const engineRequest: PoolCreateReq = {
       ...request,
       properties: withSystemScrubbing(request.properties, db.state.attributes),
@@ -104,14 +105,21 @@ export class PoolCreator {
     });
   }
 
-  private async sizes(request: PoolCreateReq, members: readonly Member[]): Promise<TierBytes> {
+  /** A rank without a working data device is chosen only by name. */
+  private async chooseRanks(members: readonly Member[], request: PoolCreateReq): Promise<ReadonlyMap<number, RankUsage>> {
+    const usages = await usagesOf(this.context, chooseMembers(members, request));
+    const others = members.filter(({ rank }) => !usages.get(rank)?.isFaulty);
+    const isFinal = request.ranks.length > 0 || others.length === members.length || !others.some(isAvailable);
+    return isFinal ? usages : this.chooseRanks(others, request);
+  }
+
+  private async sizes(request: PoolCreateReq, byRank: ReadonlyMap<number, RankUsage>): Promise<TierBytes> {
     const { config } = this.context;
-    const byRank = await usagesOf(this.context, members);
     const usages = [...byRank.values()];
     const hasData = usages.every((usage) => usage.data !== undefined);
     const [engine] = config.engines;
     const tierBytes = requestedTierBytes(request, {
-      count: members.length,
+      count: byRank.size,
       targets: engine?.targets ?? 1,
       hasData,
     });

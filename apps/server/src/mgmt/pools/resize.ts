@@ -7,7 +7,7 @@ import type { UnaryHandler } from '../../grpc/chain.js';
 import { isAvailable } from '../../system/member.js';
 import type { PoolLocks } from './locks.js';
 import { ranksInUse } from './ranks_in_use.js';
-import { requireRoom, usagesOf } from './room.js';
+import { requireRoom, usagesOf, withoutFaulty } from './room.js';
 import { resizedTierBytes } from './size.js';
 
 const RESIZE_TIMEOUT_MS = 60_000;
@@ -35,15 +35,11 @@ async function resize(context: ServerContext, request: PoolResizeReq): Promise<P
   // A repetition must not count as shrinking because ranks have returned since.
   const isMet = requestedBytes > 0 && requestedBytes === pool.requestedBytes && request.totalBytes < (scm + nvme) * BigInt(counted.length);
   const tierBytes = isMet ? ([scm, nvme] as const) : resizedTierBytes(request, [scm, nvme], counted.length);
-  await requireRoom(
-    context,
-    await usagesOf(context, members),
-    [tierBytes[0] - scm, tierBytes[1] - nvme],
-    ' in addition to what the pool has',
-  );
+  const usages = withoutFaulty(await usagesOf(context, members));
+  await requireRoom(context, usages, [tierBytes[0] - scm, tierBytes[1] - nvme], ' in addition to what the pool has');
   const engine = await harness.waitReadyClient();
   await db.updatePool(pool.uuid, () => ({ tierBytes: tierBytes.map(Number), requestedBytes }));
-  const ranks = members.map(({ rank }) => rank);
+  const ranks = [...usages.keys()];
   const filled = { ...request, totalBytes: 0n, tierBytes: [...tierBytes], ranks };
   const { pendingRanks } = await engine
     .call(MgmtMethod.POOL_RESIZE, PoolResizeReq, filled, PoolResizeResp, { timeoutMs: RESIZE_TIMEOUT_MS })

@@ -14,6 +14,12 @@ export async function usagesOf({ ms, harness, transport }: ServerContext, member
   );
 }
 
+/** Without the ranks all of whose data devices are faulty, unless no other is left. */
+export function withoutFaulty(usages: ReadonlyMap<number, RankUsage>): ReadonlyMap<number, RankUsage> {
+  const working = new Map([...usages].filter(([, { isFaulty }]) => !isFaulty));
+  return working.size > 0 ? working : usages;
+}
+
 /** As `checkRoom` for each rank. With `single_file_system`, the free space of that file system decides beyond the configured sizes. */
 export async function requireRoom(
   context: ServerContext,
@@ -21,6 +27,9 @@ export async function requireRoom(
   wanted: TierBytes,
   hint = '',
 ): Promise<void> {
+  for (const [rank, { isFaulty }] of usages) {
+    if (isFaulty) throw new DaosError('NVME_IO', `every data device of rank ${rank} is faulty: replace it with "dmg storage replace nvme"`);
+  }
   try {
     for (const [rank, usage] of usages) checkRoom(rank, wanted, usage, hint);
   } catch (cause) {
