@@ -148,7 +148,7 @@ describe('the use of a container', () => {
         else await put(container, n, ++epoch).then(() => keys.add(n));
       }
     };
-    await Promise.all([container.settleUsage({ yield: modify }), container.countUsage()]);
+    await Promise.all([container.settleUsage({ yield: modify, now: () => 0 }), container.countUsage()]);
     expect(epoch).toBeGreaterThan(30n);
     expect(container.usage).toMatchObject({ usedBytes: keys.size * KEY_BYTES, isExact: true });
   });

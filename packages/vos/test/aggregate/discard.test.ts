@@ -137,6 +137,7 @@ describe('discard of one object', () => {
     for (let i = 0; i < 40; i++) void rig.object.updateSingle(6n, DKEY, bytes(`k${i}`), 'x');
     const answers: unknown[] = [];
     await rig.container.discard({ lo: 5n, hi: EPOCH_MAX }, unitOid(1), {
+      now: () => 0,
       yield: async () => {
         await rig.object.updateSingle(20n, DKEY, bytes('new'), 'x').catch((error: { der: string }) => answers.push(error.der));
         await rig.object.fetchSingle(4n, DKEY, AKEY);

@@ -14,10 +14,15 @@ beforeEach(async () => {
 
 afterEach(() => rig.destroy());
 
-/** Runs something in the first pause of an aggregation or discard. */
-function meanwhile(action: () => Promise<void>): { yield: () => Promise<undefined> } {
+/**
+ * Runs something in the first pause of an aggregation or discard. By this clock each step ends a slice, so that pause is inside the first
+ * key, where the object is held, and never between two keys.
+ */
+function meanwhile(action: () => Promise<void>): { now: () => number; yield: () => Promise<undefined> } {
   let isFirst = true;
+  let nowMs = 0;
   return {
+    now: () => (nowMs += 1000),
     yield: async () => {
       if (isFirst) {
         isFirst = false;

@@ -43,6 +43,7 @@ it('a read of an array with very many small overwrites steps over a bounded numb
     { lo: 0n, hi: BigInt(OVERWRITES + 1) },
     {
       flags: AggregateFlag.FORCE_MERGE,
+      now: () => 0,
       yield: async () => {
         if (slices++ % 100 === 0) await read();
         return undefined;

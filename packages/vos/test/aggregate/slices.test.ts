@@ -108,6 +108,7 @@ describe('a crash', () => {
       { lo: 0n, hi: 30n },
       {
         flags: FORCE_MERGE,
+        now: () => 0,
         yield: async () => {
           await rig.test.pool.flush();
           await rig.test.pool.settled();

@@ -58,7 +58,7 @@ class Twins {
       if (random.below(2) === 0) await (random.below(3) === 0 ? this.modify() : this.decide());
       return 'slack';
     };
-    await this.first.container.aggregate({ lo: 0n, hi: this.aggregated }, { flags, yield: hook });
+    await this.first.container.aggregate({ lo: 0n, hi: this.aggregated }, { flags, yield: hook, now: () => 0 });
   }
 
   private async discard(): Promise<void> {

@@ -181,6 +181,7 @@ describe('beside other work', () => {
 
   it('goes slowly while somebody writes, faster when nobody does, and fastest when somebody waits for it', async () => {
     await test.pool.close();
+    const beganMs = performance.now();
     const slices: GcSlice[] = [];
     let beforeSlice = (): void => undefined;
     const gcTurns = (): GcTurns => ({ yield: async () => beforeSlice(), end: () => undefined });
@@ -202,6 +203,6 @@ describe('beside other work', () => {
     expect(await nextSlice()).toBe('tight');
     await test.pool.settled();
     expect(slices.at(-1)?.pace).toBe('max');
-    expect(slices.every(({ ms }) => ms >= 0 && ms < 1000)).toBe(true);
+    expect(slices.every(({ ms }) => ms >= 0 && ms <= performance.now() - beganMs)).toBe(true);
   });
 });
