@@ -1,5 +1,5 @@
 import { DaosError } from '@daos/common';
-import { PoolGetPropResp, PoolSetPropResp, type PoolSetPropReq } from '@daos/proto/mgmt/pool';
+import { PoolGetPropResp, PoolSetPropResp, type PoolGetPropReq, type PoolSetPropReq } from '@daos/proto/mgmt/pool';
 
 import { dmg, setUp, tearDown } from './harness.js';
 
@@ -33,6 +33,15 @@ describe('pool properties', () => {
     expect(json.response).toContainEqual({ name: 'ec_cell_sz', description: 'EC cell size', value: 131072 });
     expect(json.response).toContainEqual({ name: 'space_rb', description: 'Rebuild space ratio', value: 5 });
     expect(json.response).toContainEqual({ name: 'reclaim', description: 'Reclaim strategy', value: 'lazy' });
+  });
+
+  it.each([Infinity, 5])('are listed by a server that needs their numbers, and knows those up to %d', async (last) => {
+    const PoolGetProp = ({ properties }: PoolGetPropReq): object =>
+      properties.length === 0 || properties.some(({ number }) => number > last)
+        ? new DaosError('INVAL')
+        : PoolGetPropResp.fromPartial({ properties });
+    const { out } = await dmg({ PoolGetProp }, 'pool', 'get-prop', 'p1');
+    expect([out.includes('(reclaim)'), out.includes('(rd_fac)')]).toEqual([true, last > 5]);
   });
 
   it('show the service replicas as ranges', async () => {
