@@ -57,7 +57,7 @@ export class FileSystem {
   ) {
     this.metrics = container.fileMetrics;
     this.oids = new OidAllocator(
-      () => container.allocFileOids?.() ?? container.allocOids(1),
+      () => this.prepareCreates(),
       undefined,
       () => container.handleId,
     );
@@ -162,14 +162,22 @@ export class FileSystem {
     return inode.chunkSize || this.superblock.chunkSize;
   }
 
+  /** Returns the low word of new IDs. The first create waits for the pool service anyway, so the headroom is measured meanwhile. */
+  private async prepareCreates(): Promise<bigint> {
+    const { container, nearIds } = this;
+    const [lo] = await Promise.all([container.allocFileOids?.() ?? container.allocOids(1), nearIds?.headroom.measure()]);
+    return lo;
+  }
+
   private placed(user: ObjectId, parent: ParentInode, kind: ObjectKind): ObjectId {
     const { nearIds, shares } = this;
     const oid = this.oidFrom(user, parent, kind);
     if (!kind.isFile) shares.addNew(oid);
     if (!kind.isFile || !kind.name || !parent.oid || !nearIds) return oid;
     const chunkSize = this.chunkSizeOf({ chunkSize: kind.chunkSize ?? parent.chunkSize ?? 0 });
-    if (!isPlacedNear(nearIds, shares, parent.oid, { oid, bytes: kind.bytes, chunkSize })) return oid;
-    return nearIds.choose(oid, { oid: parent.oid, dkey: kind.name }, () => this.oids.nextAllocated());
+    const entry = { oid: parent.oid, dkey: kind.name };
+    if (!isPlacedNear(nearIds, shares, entry, { oid, bytes: kind.bytes, chunkSize })) return oid;
+    return nearIds.choose(oid, entry, () => this.oids.nextAllocated());
   }
 
   private oidFrom(user: ObjectId, parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectId {

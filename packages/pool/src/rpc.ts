@@ -328,3 +328,13 @@ export const POOL_TGT_QUERY_INDEX_AVAILABLE = defineRpc({
   request: { pool: f.uuid },
   reply: { bytes: f.array(f.int) },
 });
+
+/** Bytes that each target can take in each tier before it is fuller than the rest, by target ID. A target beyond the end has none. */
+export const POOL_QUERY_HEADROOM = defineServiceRpc({
+  ...pool,
+  name: 'POOL_QUERY_HEADROOM',
+  index: 170,
+  callers: 'anyone',
+  request: {},
+  reply: { dataBytes: f.array(f.int), indexBytes: f.array(f.int) },
+});

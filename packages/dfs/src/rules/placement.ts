@@ -40,15 +40,22 @@ export function hintOf(hints: string, isFile: boolean): number {
 
 /**
  * Whether a file should start on the targets of its entry, where one commit creates or removes both and one request reads both. A file of
- * unknown size does only if its further chunks go elsewhere. A directory that spans all targets needs no limit.
+ * unknown size does only if its further chunks go elsewhere. The targets need headroom for it. A directory that spans all
+ * targets has no share, but one name in it always leads to the same ones.
  */
 export function isPlacedNear(
   ids: NearIds,
   shares: DirectoryShares,
-  directory: ObjectId,
+  entry: { readonly oid: ObjectId; readonly dkey: Buffer },
   file: { readonly oid: ObjectId; readonly bytes: number | undefined; readonly chunkSize: number },
 ): boolean {
   const isWide = objectIdClass(file.oid).groupCount > 1 && ids.coverageOf(file.oid) > WIDE_COVERAGE;
   if (file.bytes === undefined ? !isWide : file.bytes > NEAR_FILE_BYTES_MAX) return false;
-  return ids.coverageOf(directory) >= 1 || shares.take(directory, file.bytes ?? file.chunkSize);
+  const coverage = ids.coverageOf(entry.oid);
+  // A group that has all targets favors none.
+  if (coverage >= objectIdClass(entry.oid).groupCount) return true;
+  // An empty file is usually written later.
+  const [targets, bytes] = [ids.targetsOf(entry), file.bytes || file.chunkSize];
+  const capacity = ids.headroom.capacityOf(targets, bytes);
+  return (coverage >= 1 || shares.take(entry.oid, bytes, capacity)) && ids.headroom.take(targets, bytes);
 }

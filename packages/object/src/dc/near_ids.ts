@@ -4,6 +4,7 @@ import type { ShardPlace } from '@daos/placement';
 
 import { FIRST_DKEY } from '../bound.js';
 import { soleGroupOf } from '../sole_group.js';
+import { Headroom } from './headroom.js';
 import { computeGroup } from './layout.js';
 import { DcObject } from './object.js';
 import { isReadable } from './replicas.js';
@@ -29,6 +30,8 @@ export interface DkeyAddress {
  * which then take one attempt on average.
  */
 export class NearIds {
+  /** `choose` ignores free space: its caller consults this first. */
+  readonly headroom: Headroom;
   /** The user bits of `hi`, by type and class, and by the targets that they lead to. */
   private readonly spares = new Map<string, number[]>();
   /** What the spares depend on. */
@@ -36,7 +39,15 @@ export class NearIds {
   private neighbour: DcObject | undefined;
   private credit = CREDIT_MAX;
 
-  constructor(private readonly cont: DcCont) {}
+  constructor(private readonly cont: DcCont) {
+    this.headroom = new Headroom(cont.pool);
+  }
+
+  /** The IDs of the targets that store a dkey. */
+  targetsOf({ oid, dkey }: DkeyAddress): number[] {
+    const object = this.open(oid);
+    return object.placesOf(object.groupOf(dkey)).map(({ targetId }) => targetId);
+  }
 
   /** The part of the pool's targets that have a shard of an object. */
   coverageOf(oid: ObjectId): number {

@@ -32,6 +32,7 @@ import { serveMembership } from './membership/serve.js';
 import { poolAclDelete, poolAclUpdate } from './ops/acl.js';
 import { attrsGet, attrsList } from './ops/attr_ops.js';
 import { serveAvailable } from './ops/available.js';
+import { serveHeadroom } from './ops/headroom.js';
 import { poolConnect, poolDisconnect, poolEvict } from './ops/handles.js';
 import { poolDelAttrs, poolGetProps, poolSetAttrs, poolSetProps } from './ops/props.js';
 import { poolQuery, poolQueryTargets } from './ops/query.js';
@@ -49,6 +50,7 @@ export function servePools(system: PoolSystem): void {
   serveClients(system);
   serveAttrs(system);
   serveAvailable(system);
+  serveHeadroom(system);
   serveAdmin(system);
   serveMembership(system);
   serveLeases(system);
