@@ -119,7 +119,11 @@ function healthLines(pool: PoolInfo): string[] {
 function failureLines({ label, uuid }: PoolInfo, { status, failure }: PoolRebuild): string[] {
   const error = DaosError.fromStatus(status, failure);
   if (error.der !== 'NOSPACE') return failure === undefined ? [] : [`  ${error.message}`];
-  return [`  ${error.message}`, `  Delete data, or grow the pool: dmg pool resize --size=SIZE ${label || uuid}`];
+  return [
+    `  ${error.message}`,
+    `  If the pool is full, delete data, or grow it: dmg pool resize --size=SIZE ${label || uuid}`,
+    '  If a disk of that rank is full, free up space on it',
+  ];
 }
 
 function spaceLines(pool: PoolInfo, tiers: readonly PoolTier[]): string[] {

@@ -5,6 +5,7 @@ import { ERRNO, isDfsError, type ErrnoName } from '@daos/dfs';
 import { isDaosUri } from '../daos_uri.js';
 import { resolvePlace, type PathUse, type Place } from '../place.js';
 import { containerTarget } from '../session.js';
+import { explanationOf } from './explanation.js';
 
 /**
  * The entry that a verb of DAOS is about: `POOL CONT --dfs-path PATH`, `--path daos://pool/cont[/path]`, or, as the other
@@ -56,6 +57,7 @@ const ERRNO_TEXT: Partial<Record<ErrnoName, string>> = {
   ENOTDIR: 'Not a directory',
   ENOSPC: 'No space left on device',
   EDQUOT: 'Disk quota exceeded',
+  EBUSY: 'Device or resource busy',
   EIO: 'Input/output error',
 };
 
@@ -66,5 +68,6 @@ export function errnoText(code: ErrnoName): string {
 /** `get-attr failed: errno 2 (No such file or directory)`, as DAOS says it. */
 export function errnoFailure(what: string, error: unknown): Error {
   if (!isDfsError(error)) return new ContextError(what, error);
-  return new Error(`${what}: errno ${ERRNO[error.code]} (${errnoText(error.code)})`, { cause: error });
+  const parts = [what, `errno ${ERRNO[error.code]} (${errnoText(error.code)})`, explanationOf(error)];
+  return new Error(parts.filter(Boolean).join(': '), { cause: error });
 }

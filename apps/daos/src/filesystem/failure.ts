@@ -1,8 +1,10 @@
+import type { DaosError } from '@daos/common';
 import { ContextError, describeError } from '@daos/control';
 import { VerbFailure, type VerbContext } from '@daos/control/cli';
 import { DfsError, type ErrnoName } from '@daos/dfs';
 
 import { daosErrorOf } from './copy/copy_error.js';
+import { storageFailureOf } from './explanation.js';
 
 const REASONS: Partial<Record<ErrnoName, string>> = {
   ENOENT: 'no such file or directory',
@@ -10,19 +12,30 @@ const REASONS: Partial<Record<ErrnoName, string>> = {
   EISDIR: 'is a directory',
   EEXIST: 'file exists',
   ENOTEMPTY: 'directory not empty',
-  EPERM: 'operation not permitted; see "daos container get-acl"',
+  EPERM: 'operation not permitted',
   EACCES: 'permission denied',
-  ENOSPC: 'no space left in the pool',
-  EDQUOT: 'the container has reached its quota; see "daos container query"',
+  ENOSPC: 'no space left',
+  EDQUOT: 'quota exceeded',
   ELOOP: 'too many levels of symbolic links',
-  ETIMEDOUT: 'the system is not responding; see "dmg system query"',
-  EHOSTUNREACH: 'the system is not responding; see "dmg system query"',
 };
 
-/** A failure in the form `daos://tank/home/x: no such file or directory`; `advice` says what to do, per errno. */
+const UNRESPONSIVE = 'the system is not responding; see "dmg system query"';
+/** For failures of the storage that name no remedy themselves. */
+const REMEDIES: Partial<Record<DaosError['der'], string>> = {
+  NO_PERM: 'see "daos container get-acl"',
+  TIMEDOUT: UNRESPONSIVE,
+  UNREACH: UNRESPONSIVE,
+};
+
+/**
+ * A failure in the form `daos://tank/home/x: no such file or directory`. `advice` says what to do when a rule of the file system has refused
+ * the call with that errno; it never applies to a failure of the storage.
+ */
 export function fileFailure(place: string, error: unknown, advice: Partial<Record<ErrnoName, string>> = {}): unknown {
   if (!(error instanceof DfsError)) return error;
-  const parts = [REASONS[error.code], advice[error.code]].filter((part) => part !== undefined);
+  const storage = storageFailureOf(error);
+  const explained = storage ? [storage.message, REMEDIES[storage.der]] : [advice[error.code] ?? error.detail];
+  const parts = [REASONS[error.code], ...explained].filter(Boolean);
   const text = `${place}: ${parts.length === 0 ? error.message : parts.join('; ')}`;
   return new VerbFailure(new Error(text), null, new ContextError(text, daosErrorOf(error)));
 }

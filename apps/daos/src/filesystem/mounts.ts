@@ -7,6 +7,7 @@ import { dfsMount, isDfsError, type Dfs, type DfsMountOptions } from '@daos/dfs'
 import { findSnapshot } from '../container/at_snapshot.js';
 import { requireWritable, snapshotOf, type Place } from '../place.js';
 import { connectPool, withDaos } from '../session.js';
+import { storageFailureOf } from './explanation.js';
 
 /** The snapshot that `--snap` selects. */
 export function snapOption({ options }: VerbContext): string | undefined {
@@ -92,13 +93,14 @@ function containerFailure(pool: string, container: string, error: unknown): Erro
   if (isDaosError(error, 'NONEXIST'))
     return new ContextError(`no ${name} in pool ${pool} ("daos container list ${pool}" lists them)`, error);
   // Who may open it but not read its properties cannot find its files.
-  if (isDaosError(error, 'NO_PERM') || isDfsError(error, 'EPERM')) {
+  if (storageFailureOf(error)?.der === 'NO_PERM') {
     return new ContextError(
       `no permission for ${name} (its owner can grant it: "daos container update-acl ${pool} ${container} --entry=A::USER@:rwt")`,
       error,
     );
   }
-  if (isDfsError(error, 'EINVAL')) return new Error(`${name} has no file system: it is not of type POSIX`, { cause: error });
+  if (isDfsError(error, 'EINVAL') && !storageFailureOf(error))
+    return new Error(`${name} has no file system: it is not of type POSIX`, { cause: error });
   return new ContextError(`failed to open ${name}`, error);
 }
 

@@ -3,6 +3,7 @@ import { ERRNO, errnoOfDer, isDfsError, type ErrnoName } from '@daos/dfs';
 import { RateLimit, getLogger } from '@daos/gurt';
 
 const log = getLogger('dfuse');
+const refusals = new RateLimit(60_000);
 const disconnections = new RateLimit(60_000);
 
 /** An answer to the kernel that is no failure of ours. */
@@ -35,6 +36,9 @@ export function errnoOf(error: unknown): number | undefined {
     disconnections.run('', () => log.error(`the mount is disconnected: ${cause.detail}`));
     return ERRNO.ENOTCONN;
   }
+  // The errno does not say whether the pool or a disk is full, which quota is reached, or that a rollback is running.
+  if (isDaosError(cause, 'NOSPACE', 'QUOTA_LIMIT', 'BUSY'))
+    refusals.run(cause.der, () => log.error(`a request was refused: ${cause.message}`));
   const { errno } = (isDaosError(error) ? asErrno(error) : error) as { errno?: unknown };
   return typeof errno === 'number' ? Math.abs(errno) : undefined;
 }

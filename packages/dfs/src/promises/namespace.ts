@@ -118,7 +118,8 @@ function withoutSlashes(path: PathLike): PathLike {
 export function unlink(dfs: Dfs, path: PathLike): Promise<void> {
   return systemCall({ syscall: 'unlink', path }, async () => {
     await dfs.remove(absolute(path), { isFolder: false }).catch((error: unknown) => {
-      throw isDfsError(error, 'EBUSY') ? failure('EISDIR') : error;
+      // With a cause it is the container that is busy, and the path is not the root.
+      throw isDfsError(error, 'EBUSY') && !error.cause ? failure('EISDIR') : error;
     });
   });
 }

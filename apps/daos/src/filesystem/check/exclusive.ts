@@ -18,7 +18,9 @@ export async function withExclusive<T>(
   return withDaos(context, async (daos) => {
     const pool = await connectPool(daos, poolId, 'ro', context.signal);
     try {
-      const container = await pool.contOpen(id, { mode: 'ex', evict, signal: context.signal });
+      const container = await pool.contOpen(id, { mode: 'ex', evict, signal: context.signal }).catch((error: unknown) => {
+        throw isDaosError(error, 'BUSY') ? new ContextError(`container ${id} is in use${evict ? '' : advice}`, error) : error;
+      });
       try {
         return await work(container);
       } finally {
@@ -28,7 +30,7 @@ export async function withExclusive<T>(
       await pool.close();
     }
   }).catch((error: unknown) => {
-    if (isDaosError(error, 'BUSY')) throw new ContextError(`container ${id} is in use${advice}`, error);
+    if (isDaosError(error, 'BUSY')) throw new ContextError(error.detail, error);
     throw error;
   });
 }

@@ -2,6 +2,8 @@ import { DaosError, Retry, type DerName } from '@daos/common';
 import { statusText } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
+import { explanationOf } from '../explanation.js';
+
 const DER_BY_ERRNO: Readonly<Record<string, DerName>> = {
   EPERM: 'NO_PERM',
   EACCES: 'NO_PERM',
@@ -43,6 +45,9 @@ export class CopyError extends Error {
 
 /** What the DAOS status of some errors does not say. */
 const ERRNO_DETAIL: Readonly<Record<string, string>> = {
+  EDQUOT: 'the quota on the file system of this path is exceeded',
+  ENOSPC: 'the file system of this path is full',
+  EMFILE: 'too many open files (see ulimit -n)',
   EISDIR: 'a directory of this name exists',
   ELOOP: 'too many levels of symbolic links',
   ENXIO: 'a FIFO without a reader',
@@ -50,7 +55,7 @@ const ERRNO_DETAIL: Readonly<Record<string, string>> = {
 };
 
 function detailOf(cause: unknown): string {
-  const detail = cause instanceof DaosError ? undefined : ERRNO_DETAIL[(cause as { code?: string } | undefined)?.code ?? ''];
+  const detail = explanationOf(cause) ?? ERRNO_DETAIL[(cause as { code?: string } | undefined)?.code ?? ''];
   return detail === undefined ? '' : `: ${detail}`;
 }
 
@@ -59,7 +64,7 @@ export function errnoError(code: string): Error {
   return Object.assign(new Error(code), { code });
 }
 
-/** An entry of the source was removed since it was listed. */
+/** An entry of the source was removed or replaced since it was listed. */
 export class SourceGone extends Error {
   override readonly name = 'SourceGone';
   constructor(path: string) {

@@ -50,8 +50,7 @@ async function targetDirectory(mounts: Mounts, text: string): Promise<Place | un
 async function move({ options, io }: VerbContext, files: Dfs, source: Place, target: Place, isTaken: boolean): Promise<boolean> {
   const both = `${source.text} to ${target.text}`;
   const failed = failPlace(both, {
-    ENOENT: 'the parent directory is missing',
-    EINVAL: 'cannot move a directory into itself',
+    ENOENT: "the target's directory is missing, or the source was just removed",
     EBUSY: 'cannot move or replace ".", ".." or the root of a container',
   });
   const entry = await entryFor(files, source, 'name').catch(failPlace(source.text));

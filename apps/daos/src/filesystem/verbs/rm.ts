@@ -1,3 +1,4 @@
+import { objectIdEquals } from '@daos/common';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 import { isDfsError } from '@daos/dfs';
 import { encodeByteText } from '@daos/gurt';
@@ -33,6 +34,9 @@ async function remove({ options, io }: VerbContext, mounts: Mounts, place: Place
     if (options.verbose === true) io.print(`removed ${text}\n`);
   } catch (error) {
     if (options.force === true && isDfsError(error, 'ENOENT')) return;
-    failPlace(text, { EBUSY: `it is the root of a container; "daos container destroy ${pool} ${container}" removes that` })(error);
+    const ofRoot = {
+      EBUSY: `it is the root of a container; "daos container destroy ${pool} ${container}" removes that, with all its files and snapshots`,
+    };
+    failPlace(text, objectIdEquals(entry.inode.oid, files.root.oid) ? ofRoot : {})(error);
   }
 }
