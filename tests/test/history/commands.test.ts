@@ -2,7 +2,7 @@ import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
 
 import { beginRewrite } from '@daos/client/internal';
 import { ObjectType } from '@daos/common';
-import { dfsContCreate, dfsMount, type Dfs } from '@daos/dfs';
+import { dfsContCreate, dfsMount, dfsPromises, type Dfs } from '@daos/dfs';
 
 import { TempSystem } from '../../src/index.js';
 import { Site } from './site.js';
@@ -50,6 +50,27 @@ describe('snapshots', () => {
     expect(await site.done('filesystem diff daos://tank/home/gone --since one')).toBe('-\t/gone\n-\t/gone/file\n');
     expect(await site.done('filesystem diff tank home --since two --snap three')).toBe('');
     expect(await site.refused('filesystem diff tank home --since two --snap one')).toContain('must be the older one');
+  });
+
+  it('are not compared at a path that neither has', async () => {
+    for (const path of ['none', 'a/same/below'])
+      expect(await site.refused(`filesystem diff daos://tank/home/${path} --since one --snap two`)).toContain('no such file');
+    for (const path of ['a/same', 'old/sub'])
+      expect(await site.done(`filesystem diff daos://tank/home/${path} --since one --snap two`)).toBe('');
+  });
+
+  it('show which renamed files have also changed', async () => {
+    await dfsContCreate(site.pool, { label: 'renamed' });
+    await withFiles('renamed', async (dfs) => {
+      const names = ['content', 'same', 'xattr'];
+      const save = (name: string, text: string) => dfs.writeFile(`/${name}`, text).then(() => dfsPromises(dfs).utimes(`/${name}`, 1, 1));
+      for (const name of names) await save(name, 'one').then(() => dfs.root.xattrsOf(name).set('user.a', Buffer.of(1)));
+      await dfs.container.createSnapshot({ name: 'one' });
+      await save('content', 'two');
+      await dfs.root.xattrsOf('xattr').set('user.a', Buffer.of(2));
+      for (const name of names) await dfs.rename(`/${name}`, `/${name}2`);
+    });
+    expect((await site.done('filesystem diff tank renamed --since one')).match(/(?<=^M\t).*/gm)).toEqual(['/', '/content2', '/xattr2']);
   });
 
   it('are read by the file commands', async () => {
@@ -137,7 +158,9 @@ describe('a rollback', () => {
       await dfs.mkdir('/done');
     });
     expect(await site.dump('cut')).toEqual(before);
-    expect(await site.refused('filesystem mkdir daos://tank/cut/new')).toContain('read-only during a rollback');
+    for (const command of ['mkdir ~/new', 'rm ~/file', 'mv ~/file ~/new', 'chmod 600 ~/file', 'copy --src ~/file --dst ~/new'])
+      expect(await site.refused(`filesystem ${command.replaceAll('~', 'daos://tank/cut')}`)).toContain('read-only during a rollback');
+    await withFiles('cut', (dfs) => expect(dfsPromises(dfs).unlink('/file')).rejects.toMatchObject({ code: 'EBUSY' }));
     for (const verb of ['create-snap', 'destroy-snap'])
       expect(await site.refused(`container ${verb} tank cut --snap stable`)).toContain('during a rollback');
     expect((await site.pool.health()).problems).toEqual([

@@ -1,14 +1,17 @@
+import { createHash } from 'node:crypto';
+
 import type { Container } from '@daos/client';
 import { listChanges } from '@daos/client/internal';
 import { DaosError, objectIdEquals, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
-import { decodeByteText } from '@daos/gurt';
+import { decodeByteText, forEachLimit } from '@daos/gurt';
 
+import { entryFetchXattrs } from '../entry.js';
 import { ROOT_NAME, isDirectory, isFile, type Inode } from '../layout.js';
 import { readRoots } from '../mount.js';
 import { isReference, sharedIdOf } from '../names/shared_inodes.js';
 import { effectiveTimes } from '../stat.js';
 import { treeChanges } from './tree_changes.js';
-import { TreeView, pagesOf, type StoredEntry } from './tree_view.js';
+import { QUERIES_IN_FLIGHT, TreeView, pagesOf, type StoredEntry } from './tree_view.js';
 
 export interface PathChange {
   readonly kind: 'added' | 'removed' | 'modified' | 'renamed';
@@ -49,7 +52,11 @@ export async function diffSnapshots(container: Container, { since, until, signal
   };
   await newer.view.walk(superblock, visit, () => wanted.size === 0);
   const kept = [...touched].filter((id) => older.inodes.has(id) && newer.inodes.has(id));
-  for (const state of [older, newer]) await state.readTimes(kept);
+  const moved = kept.filter((id) => [...newer.linksOf(id).keys()].some((place) => !older.linksOf(id).has(place)));
+  for (const state of [older, newer]) {
+    await state.readTimes(kept);
+    await state.readXattrs(moved);
+  }
   await checkSnapshots(container, [since, until], signal);
   const all = new Set([...touched, ...before.map(({ inode }) => identityOf(inode.oid))]);
   return merged([...all].flatMap((id) => changesOf(id, older, newer)));
@@ -65,6 +72,11 @@ export async function checkSnapshots(container: Container, epochs: readonly Epoc
 /** What is known of one snapshot, by the identity of inodes. */
 class State {
   readonly inodes = new Map<string, Inode>();
+  /** When the content was last modified, whatever mtime was set afterwards. */
+  readonly contentEpochs = new Map<string, Epoch | undefined>();
+  readonly xattrDigests = new Map<string, string>();
+  /** The entries that store the inodes. */
+  private readonly holders = new Map<string, StoredEntry>();
   private readonly links = new Map<string, Map<string, StoredEntry>>();
 
   constructor(
@@ -74,7 +86,10 @@ class State {
 
   add(entry: StoredEntry): void {
     const id = identityOf(entry.inode.oid);
-    if (!isReference(entry.inode)) this.inodes.set(id, entry.inode);
+    if (!isReference(entry.inode)) {
+      this.inodes.set(id, entry.inode);
+      this.holders.set(id, entry);
+    }
     const isSharedInode = objectIdEquals(entry.directory, this.superblock) && !entry.name.equals(ROOT_NAME);
     if (!isSharedInode) this.links.set(id, this.linksOf(id).set(placeOf(entry), entry));
   }
@@ -94,8 +109,22 @@ class State {
     const inodes = ids.flatMap((id) => this.inodes.get(id) ?? []).filter((inode) => isFile(inode) || isDirectory(inode));
     for (const page of pagesOf(inodes)) {
       const epochs = await this.view.modifiedEpochs(page.map(({ oid }) => oid));
-      page.forEach((inode, i) => this.inodes.set(identityOf(inode.oid), { ...inode, ...effectiveTimes(inode, epochs[i] ?? 0n) }));
+      for (const [i, inode] of page.entries()) {
+        this.inodes.set(identityOf(inode.oid), { ...inode, ...effectiveTimes(inode, epochs[i] ?? 0n) });
+        this.contentEpochs.set(identityOf(inode.oid), epochs[i]);
+      }
     }
+  }
+
+  async readXattrs(ids: readonly string[]): Promise<void> {
+    const { container, at, signal } = this.view;
+    const holders = ids.flatMap((id) => this.holders.get(id) ?? []);
+    await forEachLimit(holders, QUERIES_IN_FLIGHT, async ({ directory, name, inode }) => {
+      signal.throwIfAborted();
+      const xattrs = await entryFetchXattrs(container.objOpen(directory, { mode: 'ro', at }), name);
+      const texts = [...xattrs].map(([key, value]) => JSON.stringify([key, value.toString('base64')]));
+      this.xattrDigests.set(identityOf(inode.oid), createHash('sha256').update(texts.sort().join()).digest('base64'));
+    });
   }
 
   /** Without the entries that cannot be reached from the root. */
@@ -127,10 +156,14 @@ function changesOf(id: string, older: State, newer: State): PathChange[] {
     changes.push(from === undefined ? { kind: 'added', path } : { kind: 'renamed', path, from });
   }
   const [old, now] = [older.inodes.get(id), newer.inodes.get(id)];
-  // A rename alone changes ctime.
+  // A rename alone changes ctime, so what else changes it is compared instead.
   const isRenamed = added.length > 0 && added.length === removed.length;
-  const compared = ['mode', 'uid', 'gid', 'mtimeNs', ...(isRenamed ? [] : (['ctimeNs'] as const))] as const;
-  if (!old || !now || compared.every((field) => old[field] === now[field])) return changes;
+  if (!old || !now) return changes;
+  const isRestSame = isRenamed
+    ? older.contentEpochs.get(id) === newer.contentEpochs.get(id) && older.xattrDigests.get(id) === newer.xattrDigests.get(id)
+    : old.ctimeNs === now.ctimeNs;
+  const compared = ['mode', 'uid', 'gid', 'mtimeNs', 'chunkSize', 'objectClass'] as const;
+  if (isRestSame && compared.every((field) => old[field] === now[field])) return changes;
   const newPaths = new Set(added.slice(removed.length));
   const modified = newer.pathsOf(newer.linksOf(id).values()).filter((path) => !newPaths.has(path));
   return [...changes, ...modified.map((path): PathChange => ({ kind: 'modified', path }))];

@@ -1,8 +1,10 @@
 import { posix } from 'node:path';
 
 import type { Container } from '@daos/client';
-import type { Epoch } from '@daos/common';
+import { DaosError, type Epoch } from '@daos/common';
+import { ContextError } from '@daos/control';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { dfsMount } from '@daos/dfs';
 import { diffSnapshots, type PathChange } from '@daos/dfs/internal';
 
 import { atSnapshot, findSnapshot } from '../../container/at_snapshot.js';
@@ -11,7 +13,7 @@ import { pathBelow } from '../../place.js';
 import { withContainer } from '../../session.js';
 import { withStatusLine } from '../../status_line.js';
 import { containerPlace } from '../container_path.js';
-import { shown } from '../entries.js';
+import { entryAt, orMissing, shown } from '../entries.js';
 import { snapOption } from '../mounts.js';
 
 /** As in `zfs diff`. */
@@ -25,6 +27,9 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const diff = async (container: Container, until: Epoch): Promise<PathChange[]> => {
     const since = await findSnapshot(container, String(context.options.since), signal);
     if (since > until) throw new UsageError('the snapshot of --since must be the older one');
+    if (!(await existsAt(container, until, place.path)) && !(await existsAt(container, since, place.path))) {
+      throw new ContextError('no such file or directory in either snapshot', new DaosError('NONEXIST'));
+    }
     const progress = {};
     return withStatusLine(
       context,
@@ -42,4 +47,10 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   for (const { kind, path, from } of changes)
     context.io.print(`${SIGNS[kind]}\t${from === undefined ? '' : `${shown(from)} -> `}${shown(path)}\n`);
   return { json: changes };
+}
+
+async function existsAt(container: Container, snapshot: Epoch, path: string): Promise<boolean> {
+  if (path === '/') return true;
+  await using files = await dfsMount(container, { snapshot });
+  return (await entryAt(files, path).catch(orMissing)) !== undefined;
 }
