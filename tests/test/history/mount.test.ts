@@ -55,6 +55,11 @@ import { Site } from './site.js';
     expect(await shell('echo more >> d/gone; cat file d/gone .snapshots/before-*/file')).toBe('old\nold\nmore\nold\nnew\n');
   });
 
+  it('can be created as a real directory in a container without snapshots', async () => {
+    await site.done('container create tank plain --type POSIX --path @m/plain');
+    expect(await shell('cd plain; mkdir -p .snapshots/1; ls -A . .snapshots')).toBe('.:\n.snapshots\n\n.snapshots:\n1\n');
+  });
+
   it('gives way to a real entry', async () => {
     await site.done('filesystem put - daos://tank/home/.snapshots', 'real');
     await until(async () => (await shell('cat .snapshots')) === 'real', 100);

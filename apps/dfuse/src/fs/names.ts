@@ -16,6 +16,8 @@ import { SNAPSHOTS_NAME } from './snapshots.js';
 const OWNER_READS_AND_WRITES = 0o600;
 /** How often a name is tried that other clients keep creating and removing. The kernel holds the directory's lock meanwhile. */
 const CREATE_TRIES_MAX = 8;
+/** How long a container is taken to have snapshots. Each path through `.snapshots` looks that name up. */
+const HAS_SNAPSHOTS_MS = 1000;
 const RENAME_NOREPLACE = 1;
 const RENAME_EXCHANGE = 2;
 
@@ -23,6 +25,8 @@ type Reply = Answer | Promise<Answer>;
 
 /** Requests about the entries of directories. */
 export class NameRequests {
+  private hasSnapshotsUntilMs = 0;
+
   constructor(private readonly mounted: Mounted) {}
 
   handlers(): [number, Handler][] {
@@ -63,9 +67,16 @@ export class NameRequests {
     return name.equals(SNAPSHOTS_NAME) && this.mounted.id(node) === ROOT_ID && this.mounted.source.snapshot === undefined;
   }
 
-  /** The kernel must not cache the name, so that a real entry wins as soon as there is one. */
+  /**
+   * The kernel must not cache the name, so that a real entry wins as soon as there is one. It refuses to create a name that exists, so
+   * this one is absent while there are no snapshots.
+   */
   private async enterSnapshots(request: Request): Promise<Answer> {
-    const { surroundings, number } = this.mounted.source;
+    const { surroundings, number, container } = this.mounted.source;
+    if (performance.now() >= this.hasSnapshotsUntilMs) {
+      if ((await container.listSnapshots()).length === 0) return absentReply(0);
+      this.hasSnapshotsUntilMs = performance.now() + HAS_SNAPSHOTS_MS;
+    }
     const entry = await surroundings.enterSnapshots(number);
     request.undo = () => surroundings.forget(entry.node, 1);
     return entryReply(entry, { nameMs: 0, attributesMs: 0 });
