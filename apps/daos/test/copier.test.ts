@@ -20,6 +20,7 @@ import { fileXattrs, setFileModified, setFileXattr } from '@daos/native';
 import { sameContent } from '@daos/native/testing';
 
 import { Copier, type CopyOptions } from '../src/filesystem/copy/copier.js';
+import { errnoError } from '../src/filesystem/copy/copy_error.js';
 import type { SourceFile, TargetFile, TreeFolder } from '../src/filesystem/copy/folder.js';
 import { LocalFolder } from '../src/filesystem/copy/local_folder.js';
 import { describeTree, makeScratch, makeTree, removeScratch } from './local_trees.js';
@@ -138,7 +139,10 @@ describe('copying a tree', () => {
     await copyDir(copier, full);
     expect(underWay).toBe(0);
     expect(told.length).toBeGreaterThan(25);
-    for (const line of told) expect(line).toMatch(/^File write failed: '.*\/out\/.*': No space on storage target \(-1007\)$/);
+    for (const line of told)
+      expect(line).toMatch(
+        /^File write failed: '.*\/out\/.*': No space on storage target \(-1007\): the file system of this path is full$/,
+      );
     expect(copier.failure).toMatchObject({ message: told[0], status: { der: 'NOSPACE' } });
     expect(copier.stats).toMatchObject({ failed: told.length, files: 305 - told.length });
     const there = new Set(describeTree(join(dir, 'out')));
@@ -184,14 +188,15 @@ describe('copying a tree', () => {
       ['large', 5 << 20],
     ] as const)
       writeFileSync(join(dir, 'src', name), Buffer.alloc(size, 1));
-    // Its bytes read as zeros then, without a failure.
-    const removed: SourceFile = {
-      read: (into) => Promise.resolve(into.fill(0).length > 300_000 ? into.length : 100),
-      size: () => Promise.resolve(5 << 20),
-      isStillThere: () => Promise.resolve(false),
-      close: () => Promise.resolve(),
+    const openSource: TreeFolder['openSource'] = async ({ name }): Promise<SourceFile> => {
+      rmSync(join(dir, 'src', name.toString()));
+      return {
+        read: (into) => (into.length === 4 << 20 ? Promise.resolve(into.length) : Promise.reject(errnoError('ESTALE'))),
+        size: () => Promise.resolve(5 << 20),
+        close: () => Promise.resolve(),
+      };
     };
-    const from = Object.create(LocalFolder.at(join(dir, 'src')), { openSource: { value: () => Promise.resolve(removed) } }) as TreeFolder;
+    const from = Object.create(LocalFolder.at(join(dir, 'src')), { openSource: { value: openSource } }) as TreeFolder;
     mkdirSync(join(dir, 'out'));
     const copier = new Copier(options());
     await copier.copyContents(from, LocalFolder.at(join(dir, 'out')));
@@ -199,7 +204,7 @@ describe('copying a tree', () => {
     expect(readdirSync(join(dir, 'out'))).toEqual([]);
   });
 
-  it('keeps what a file was at its start when it shrinks or is replaced meanwhile', async () => {
+  it('copies what a path is when it is opened, not what it was when it was listed', async () => {
     mkdirSync(join(dir, 'src'));
     writeFileSync(join(dir, 'src', 'log'), randomBytes(10 << 20));
     const from = LocalFolder.at(join(dir, 'src'));
@@ -212,8 +217,44 @@ describe('copying a tree', () => {
     mkdirSync(join(dir, 'src', 'log'));
     const copier = new Copier(options());
     await copier.copy(from, node, LocalFolder.at(dir), Buffer.from('folder now'));
-    expect(copier.stats).toMatchObject({ files: 0, failed: 1 });
-    expect(existsSync(join(dir, 'folder now'))).toBe(false);
+    expect(copier.stats).toMatchObject({ files: 0, directories: 1, failed: 0 });
+    expect(existsSync(join(dir, 'folder now/'))).toBe(true);
+  });
+
+  it('never gives a file the mode of the one that it has replaced', async () => {
+    writeFileSync(join(dir, 'file'), 'public', { mode: 0o644 });
+    writeFileSync(join(dir, 'next'), 'secret', { mode: 0o600 });
+    const from = LocalFolder.at(dir);
+    const node = await from.node(Buffer.from('file'));
+    renameSync(join(dir, 'next'), join(dir, 'file'));
+    await new Copier(options()).copy(from, node!, from, Buffer.from('out'));
+    expect([readFileSync(join(dir, 'out'), 'utf8'), lstatSync(join(dir, 'out')).mode & 0o777]).toEqual(['secret', 0o600]);
+  });
+
+  it.each([
+    ['copies one version of a directory that is replaced', 2, { directories: 2, files: 2, bytes: 2, failed: 0, vanished: 0 }],
+    ['fails for a directory that is replaced during each attempt', Infinity, { directories: 0, files: 0, failed: 1 }],
+  ])('%s', async (_, lastVersion, stats) => {
+    let version = 0;
+    const deploy = (): void => {
+      if (version === lastVersion) return;
+      if (version++ > 0) renameSync(join(dir, 'src'), join(dir, `old${version}`));
+      mkdirSync(join(dir, 'src', `only${version}`), { recursive: true });
+      for (const name of ['page', `only${version}/file`]) writeFileSync(join(dir, 'src', name), String(version));
+    };
+    deploy();
+    const copier = new Copier(options());
+    await copyDir(
+      copier,
+      failingFolder(
+        LocalFolder.at(dir),
+        () => deploy,
+        () => false,
+      ),
+    );
+    expect(copier.stats).toMatchObject(stats);
+    if (stats.failed > 0) expect(copier.failure?.message).toContain('replaced during each');
+    else expect(describeTree(join(dir, 'out'))).toEqual(describeTree(join(dir, 'src')));
   });
 
   it('keeps holes, in large files and small ones', async () => {

@@ -39,6 +39,18 @@ describe('where dfsPromises differs from some release of Node', () => {
     expect(await tree()).toEqual({ '/f': 'outer' });
   });
 
+  it.each(['/d/e', '/d/f'])('cp copies one version of a directory that is replaced before %s is copied', async (due) => {
+    await fs.mkdir('/next');
+    for (const name of ['f', 'g']) await fs.writeFile(`/next/${name}`, 'new');
+    let deployed: Promise<void> | undefined;
+    const filter = async (path: string): Promise<boolean> => {
+      if (path === due) await (deployed ??= mount.dfs.exchange('/next', '/d'));
+      return true;
+    };
+    await fs.cp('/d', '/copy', { recursive: true, filter });
+    expect([(await fs.readdir('/copy')).sort(), await fs.readFile('/copy/f', 'utf8')]).toEqual([['f', 'g'], 'new']);
+  });
+
   it('cp refuses a destination that a symlink leads into the source', async () => {
     await fs.symlink('d/e', '/l');
     await expect(fs.cp('/d', '/l/x/y', { recursive: true })).rejects.toMatchObject({ code: 'ERR_FS_CP_EINVAL' });

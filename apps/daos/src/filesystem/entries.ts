@@ -1,3 +1,4 @@
+import { objectIdEquals } from '@daos/common';
 import {
   DfsDirectory,
   DfsError,
@@ -23,6 +24,8 @@ import { groupName, learnOwner, userName } from './names.js';
 const STATS_IN_FLIGHT = 32;
 /** As in Linux. */
 const SYMLINKS_MAX = 40;
+/** Each lookup but the first follows a replacement of the directory. */
+const LOOKUPS_MAX = 32;
 const PERMISSION_LETTERS = 'rwxrwxrwx';
 
 /** A directory entry with all that listings show. Names and targets are byte text. */
@@ -87,9 +90,14 @@ export async function entriesOf(folder: DfsDirectory): Promise<Entry[]> {
 /** The entry that a path names; a symlink at its end is not followed. ENOENT when there is none. */
 export async function entryAt(files: Dfs, path: string): Promise<Entry> {
   const { folder, name } = splitPath(path);
-  const entry = await entryOf(await files.directory(encodeByteText(folder)), name);
-  if (!entry) throw new DfsError('ENOENT', 'stat', path);
-  return entry;
+  let searched: DfsDirectory | undefined;
+  for (let lookups = 0; lookups < LOOKUPS_MAX; lookups++) {
+    const directory = await files.directory(encodeByteText(folder));
+    if (searched && objectIdEquals(searched.oid, directory.oid)) throw new DfsError('ENOENT', 'stat', path);
+    const entry = await entryOf((searched = directory), name);
+    if (entry) return entry;
+  }
+  throw new DfsError('EAGAIN', 'stat', path, 'other clients keep replacing its directory');
 }
 
 /** The entry that an argument names. ENOTDIR when it is not a directory although the spelling requires one. */

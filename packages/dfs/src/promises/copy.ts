@@ -1,7 +1,7 @@
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import { unless, type ErrnoName } from '../error.js';
+import { isDfsError, unless, type ErrnoName } from '../error.js';
 import { S_IFIFO, S_IFMT, S_IFSOCK, isDirectory } from '../layout.js';
 import { pathText, type PathLike } from '../name.js';
 import { booleanArgument, integerArgument, objectArgument } from './arguments.js';
@@ -9,10 +9,14 @@ import { editPath, inodeAt, statPath, type Edit } from './attributes.js';
 import { checkCopyFlags, copyFile } from './copy_file.js';
 import { codedError, failure, invalidType, ruleError, systemCall } from './errors.js';
 import { namesIn } from './listing.js';
-import { makeDirectories, makeDirectory, makeSymlink, readSymlink, unlink } from './namespace.js';
+import { makeDirectories, makeDirectory, makeSymlink, readSymlink, removeDirectory, unlink } from './namespace.js';
 import { dirname, isAbsolute, isWithin, join, realPath, resolve } from './paths.js';
 import type { InodeStat } from './stats.js';
 
+/** Each attempt to copy a path but the first follows a replacement of its entry. */
+const ATTEMPTS_MAX = 32;
+/** How a call can fail whose path has gone to another entry. */
+const REPLACED_CODES: readonly ErrnoName[] = ['ENOENT', 'ESTALE', 'EISDIR', 'ENOTDIR', 'EINVAL'];
 const SWITCHES = {
   dereference: false,
   errorOnExist: false,
@@ -65,7 +69,7 @@ export class TreeCopy {
     await systemCall({ syscall: 'copyfile', path: from, dest: to }, async () => checkCopyFlags(this.options.mode));
     if (pair.source.stat.isDirectory()) {
       await this.refuseIntoItself(pair);
-      if (!this.options.recursive) throw refusal('ERR_FS_EISDIR', 'EISDIR', from, 'copying a directory needs the option "recursive"');
+      this.requireRecursive(from);
     }
     if (!(await unless(['ENOENT'], this.stat(dirname(to), true)))) await makeDirectories(this.dfs, dirname(to), 0o777);
     await this.copy(pair);
@@ -95,7 +99,44 @@ export class TreeCopy {
     if (isWithin(from, to) || isWithin(await real(from), nearest)) throw invalidCopy(to, 'cannot copy a directory into itself');
   }
 
-  private async copy(pair: Pair): Promise<void> {
+  /** Starts again when the source is replaced, without what the earlier attempt has created. */
+  private async copy(first: Pair): Promise<void> {
+    const { from, to } = first;
+    let pair: Pair | undefined = first;
+    for (let attempts = 1; pair && !(await this.copyUnlessReplaced(pair)); attempts++) {
+      if (!pair.existing)
+        await unless(['ENOENT'], pair.source.stat.isDirectory() ? removeDirectory(this.dfs, to, true) : unlink(this.dfs, to));
+      if (attempts === ATTEMPTS_MAX) {
+        const detail = `the source was replaced during each of ${ATTEMPTS_MAX} attempts: copy it from a snapshot`;
+        await systemCall({ syscall: 'cp', path: from, dest: to }, () => Promise.reject(failure('ESTALE', detail)));
+      }
+      pair = await this.inspect(from, to);
+      if (pair?.source.stat.isDirectory()) this.requireRecursive(from);
+    }
+  }
+
+  private async copyUnlessReplaced(pair: Pair): Promise<boolean> {
+    const isReplaced = async (): Promise<boolean> => {
+      const current = await unless(['ENOENT', 'ENOTDIR', 'ELOOP'], this.stat(pair.from, this.options.dereference));
+      return current !== undefined && !objectIdEquals(current.oid, pair.source.oid);
+    };
+    const depth = this.ancestors.length;
+    try {
+      await this.copyInode(pair);
+    } catch (error) {
+      if (isDfsError(error, ...REPLACED_CODES) && (await isReplaced())) return false;
+      throw error;
+    } finally {
+      this.ancestors.length = depth;
+    }
+    return !pair.source.stat.isDirectory() || !(await isReplaced());
+  }
+
+  private requireRecursive(from: PathLike): void {
+    if (!this.options.recursive) throw refusal('ERR_FS_EISDIR', 'EISDIR', from, 'copying a directory needs the option "recursive"');
+  }
+
+  private async copyInode(pair: Pair): Promise<void> {
     const { stat } = pair.source;
     const code = REFUSED_TYPES.get(stat.mode & S_IFMT);
     if (code) throw refusal(code, 'EINVAL', pair.to, 'cannot copy a FIFO or a socket');
@@ -111,7 +152,6 @@ export class TreeCopy {
       const pair = await this.inspect(join(from, name), join(to, name));
       if (pair) await this.copy(pair);
     }
-    this.ancestors.length -= 2;
     if (!existing) await this.edit('chmod', to, { mode: source.stat.mode & 0o7777 });
     await this.preserveTimes(source, to);
   }
@@ -129,7 +169,7 @@ export class TreeCopy {
     }
     // The entry is replaced, so neither the target of a symlink nor another hard link changes.
     if (existing) await unlink(this.dfs, to);
-    await copyFile(this.dfs, from, to, mode);
+    await copyFile(this.dfs, from, to, mode, this.options.preserveTimestamps ? source.oid : undefined);
     await this.preserveTimes(source, to);
   }
 

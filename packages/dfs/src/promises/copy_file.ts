@@ -1,6 +1,6 @@
 import { constants } from 'node:fs';
 
-import { objectIdEquals } from '@daos/common';
+import { objectIdEquals, type ObjectId } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
 import { isDirectory } from '../layout.js';
@@ -15,10 +15,11 @@ export function checkCopyFlags(flags: number): void {
   if (flags & constants.COPYFILE_FICLONE_FORCE) throw failure('ENOTSUP', 'a container has no copy-on-write clones');
 }
 
-/** Copies the content and the mode of a file. A copy onto itself, by any path, changes nothing. */
-export function copyFile(dfs: Dfs, from: PathLike, to: PathLike, flags: number): Promise<void> {
+/** Copies the content and the mode of a file. A copy onto itself, by any path, changes nothing. ESTALE if the source is not `meant`. */
+export function copyFile(dfs: Dfs, from: PathLike, to: PathLike, flags: number, meant?: ObjectId): Promise<void> {
   return systemCall({ syscall: 'copyfile', path: from, dest: to }, async () => {
     await using source = await Descriptor.open(dfs, from, constants.O_RDONLY);
+    if (meant && !objectIdEquals(source.inode.oid, meant)) throw failure('ESTALE', 'the source was replaced');
     if (isDirectory(source.inode)) throw failure('EISDIR');
     checkCopyFlags(flags);
     const mode = source.inode.mode & 0o7777;

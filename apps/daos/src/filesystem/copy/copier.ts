@@ -8,12 +8,17 @@ import { Batches, finalFailure } from './batch/batches.js';
 import { CopyError, SourceGone, attempt, errnoError, isHopeless } from './copy_error.js';
 import { DfsFolder, creationMode } from './dfs_folder.js';
 import { FileCopier } from './file_copier.js';
-import { SELF, pathOf, type SourceFolder, type TreeFolder, type TreeNode } from './folder.js';
+import { SELF, pathOf, type SourceFile, type SourceFolder, type TreeFolder, type TreeNode } from './folder.js';
 import { HardLinks } from './hard_links.js';
 import { Metadata, type MetadataOptions } from './metadata.js';
+import { attemptRead, currentEntry, discardDirectory, isSameInode, ofSource, type SourceEntry } from './replacement.js';
 
 /** Files under way at once. Small files spend their time waiting for servers; this many hide it. */
 const FILES_IN_FLIGHT = 64;
+/** Each attempt to copy a path but the first follows a replacement of its entry. */
+const ATTEMPTS_MAX = 32;
+const TALLIED = ['directories', 'files', 'links', 'bytes', 'vanished'] as const;
+type Tallied = (typeof TALLIED)[number];
 
 /** What is at the target, and what is not. */
 export interface CopyStats {
@@ -41,23 +46,28 @@ export interface CopyOptions extends Omit<MetadataOptions, 'onOwnerLost'> {
 interface Finish {
   readonly folder: TreeFolder;
   readonly source: SourceFolder;
-  readonly parent: Finish | undefined;
   /** This copy has created it, so it holds nothing that could be overwritten. */
   readonly isNew: boolean;
+  readonly step: Step;
   /** Undefined for a directory that belongs to the caller. */
-  readonly own: { readonly step: Step; readonly metadata: Metadata; readonly created: CreatedEntry | undefined } | undefined;
+  readonly own: { readonly metadata: Metadata; readonly created: CreatedEntry | undefined } | undefined;
+  /** What it and its contents have added to the statistics. */
+  readonly tally: Partial<Record<Tallied, number>>;
+  /** The source was removed before its listing had ended. */
+  isGone?: true;
   isEmpty: boolean;
   /** Children under way, and one for the listing itself. */
   open: number;
 }
 
 /** An entry to copy: where it is and where it goes to. */
-interface Step {
-  readonly from: SourceFolder;
-  readonly node: TreeNode;
+interface Step extends SourceEntry {
   readonly to: TreeFolder;
   readonly name: Buffer;
   readonly parent: Finish | undefined;
+  /** Only the contents of `from` are copied, into `to`. */
+  readonly isContents?: true;
+  readonly failedAttempts?: number;
 }
 
 /** A source directory that is open, and whose target is yet to be created or opened. */
@@ -68,10 +78,13 @@ interface Entering {
   readonly source: SourceFolder;
 }
 
-/** Whether an entry is finished, or waits in a batch whose continuation finishes it. */
+/** Whether an entry is finished, or waits for a batch or another attempt to finish it. */
 type Progress = 'done' | 'deferred';
 
-/** Copies trees. One instance makes one copy. What fails is told and left out; the rest is copied. */
+/**
+ * Copies trees. One instance makes one copy. What fails is told and left out; the rest is copied. An attempt copies one inode. If that is
+ * gone too early, its name is looked up again when the other work is done, and its directory stays incomplete until then.
+ */
 export class Copier {
   readonly stats: CopyStats = { directories: 0, files: 0, links: 0, bytes: 0, unsupported: 0, ownersLost: 0, vanished: 0, failed: 0 };
   /** The first entry that could not be copied. */
@@ -82,13 +95,15 @@ export class Copier {
   private readonly hardLinks = new HardLinks();
   private readonly metadata: MetadataOptions;
   private readonly running = new Set<Promise<void>>();
+  /** Entries whose inode was gone. */
+  private readonly retries: Step[] = [];
   /** Nothing else would succeed either. */
   private isHopeless = false;
   /** Identity of the folder that the copy goes to. */
   private made: Identity | undefined;
 
   constructor(private readonly options: CopyOptions) {
-    this.files = new FileCopier(FILES_IN_FLIGHT, options.signal, (count) => (this.stats.bytes += count));
+    this.files = new FileCopier(FILES_IN_FLIGHT, options.signal);
     const onUnsupported = (path: string, what: string): void => {
       this.stats.unsupported++;
       options.onUnsupported(path, what);
@@ -108,13 +123,12 @@ export class Copier {
     await this.settle();
   }
 
-  /** Copies everything in `from` into the existing folder `to`. */
-  async copyContents(from: SourceFolder, to: TreeFolder): Promise<void> {
-    this.stats.directories++;
+  /** Copies everything in a directory into the existing folder `to`. */
+  async copyContents(directory: SourceFolder, to: TreeFolder): Promise<void> {
+    const source = await currentEntry(directory, SELF, true);
+    if (!source) throw new CopyError('Failed to stat', directory.path, errnoError('ENOENT'));
     this.made = (await to.node(SELF))?.identity();
-    // Both belong to the caller, so nothing is left to do when it is full.
-    const open = Number.MAX_SAFE_INTEGER;
-    await this.walk([{ folder: to, source: from, parent: undefined, isNew: false, own: undefined, isEmpty: true, open }], []);
+    await this.walk([], [{ ...source, to, name: SELF, parent: undefined, isContents: true }]);
     await this.settle();
   }
 
@@ -132,19 +146,49 @@ export class Copier {
   }
 
   private async settle(): Promise<void> {
-    while (this.running.size > 0 || !this.batches.isIdle) await (this.running.size > 0 ? Promise.all(this.running) : this.batches.drain());
+    const directories: Step[] = [];
+    for (;;) {
+      if (this.running.size > 0) await Promise.all(this.running);
+      else if (!this.batches.isIdle) await this.batches.drain();
+      else if (directories.length > 0) await this.walk([], directories.splice(0));
+      else if (this.retries.length === 0) break;
+      else {
+        for (const step of this.retries.splice(0)) {
+          await this.batches.ready();
+          await this.start(step, () => this.retry(step, directories));
+        }
+      }
+    }
     this.options.signal.throwIfAborted();
   }
 
-  /** The result of a step; undefined when it failed, which is noted. */
-  private async tried<T>(step: () => Promise<T>): Promise<T | undefined> {
+  /** Copies what has the entry's name now, or adds it to `directories`. */
+  private async retry(failed: Step, directories: Step[]): Promise<Progress> {
+    const { from, node, parent, failedAttempts } = failed;
+    const current = await currentEntry(from, node.name, !parent);
+    if (!current) {
+      this.add(parent, 'vanished');
+      return 'done';
+    }
+    if (failedAttempts === ATTEMPTS_MAX) {
+      const detail = `it was replaced during each of ${ATTEMPTS_MAX} attempts; copy it from a snapshot, or pause its writer`;
+      throw new CopyError('Failed to copy', pathOf(from, node.name), new DaosError('BUSY', detail));
+    }
+    const step = { ...failed, ...current };
+    if (step.node.kind !== 'directory') return this.copyLeaf(step);
+    directories.push(step);
+    return 'deferred';
+  }
+
+  /** The result of work on an entry; undefined when it failed, which is noted. */
+  private async tried<T>(step: Step, work: () => Promise<T>): Promise<T | 'deferred' | undefined> {
     try {
-      return await step();
+      return await work();
     } catch (error) {
       if (this.options.signal.aborted) return undefined;
       if (error instanceof SourceGone) {
-        this.stats.vanished++;
-        return undefined;
+        this.retries.push({ ...step, failedAttempts: (step.failedAttempts ?? 0) + 1 });
+        return 'deferred';
       }
       this.fail(error instanceof CopyError ? error : new CopyError('Failed to copy', undefined, error));
       return undefined;
@@ -160,7 +204,7 @@ export class Copier {
       if (stack.length === 0) await this.enterAll(found.splice(0), stack);
       const finish = stack.pop();
       if (!finish) return;
-      await this.tried(() => this.list(finish, stack, found));
+      await this.tried(finish.step, () => this.list(finish, stack, found));
       await this.leave(finish);
     }
   }
@@ -169,10 +213,11 @@ export class Copier {
     const { source, folder } = finish;
     const nodes = source.nodes({ willRead: true })[Symbol.asyncIterator]();
     for (;;) {
-      const next = await attempt('Failed to read directory', source.path, () => nodes.next()).catch((error: CopyError) => {
-        throw error.status.der === 'NONEXIST' ? new SourceGone(source.path) : error;
+      const next = await attemptRead('Failed to read directory', source.path, () => nodes.next()).catch((error: unknown) => {
+        if (!(error instanceof SourceGone)) throw error;
+        finish.isGone = true;
       });
-      if (next.done || this.stopped) break;
+      if (!next || next.done || this.stopped) break;
       const node = next.value;
       const step: Step = { from: source, node, to: folder, name: node.name, parent: finish };
       finish.open++;
@@ -187,7 +232,7 @@ export class Copier {
   /** Creates or opens the targets of source directories, the new ones of a container in one commit, and pushes them on the stack. */
   private async enterAll(steps: readonly Step[], stack: Finish[]): Promise<void> {
     const push = async (step: Step, enter: () => Promise<Finish | 'deferred'>): Promise<void> => {
-      const entered = this.stopped ? undefined : await this.tried(enter);
+      const entered = this.stopped ? undefined : await this.tried(step, enter);
       if (!entered) await this.leave(step.parent);
       else if (entered !== 'deferred') stack.push(entered);
     };
@@ -195,6 +240,7 @@ export class Copier {
     await forEachLimit(steps, FILES_IN_FLIGHT, (step) =>
       push(step, async () => {
         const { from, node, to, name } = step;
+        if (step.isContents) return this.entered({ folder: to, source: from, step, isNew: false, own: undefined });
         const existing = await this.existingTarget(step);
         const metadata = await ofSource('Failed to stat', from, node, () => Metadata.read(from, node, this.metadata));
         const source = await ofSource('Failed to open directory', from, node, () => from.openFolder(node));
@@ -219,23 +265,46 @@ export class Copier {
       created && to instanceof DfsFolder
         ? to.openCreated(created)
         : await attempt('Failed to create directory', path, () => to.makeFolder(name, metadata.initialMode(existing), metadata.policy));
-    this.stats.directories++;
     if (!parent) this.made = await attempt('Failed to stat', path, async () => (await to.node(name))?.identity());
-    return { folder, source, parent, isNew: existing === undefined, own: { step, metadata, created }, isEmpty: true, open: 1 };
+    return this.entered({ folder, source, step, isNew: existing === undefined, own: { metadata, created } });
+  }
+
+  private entered(directory: Omit<Finish, 'tally' | 'isEmpty' | 'open'>): Finish {
+    const finish = { ...directory, tally: {}, isEmpty: true, open: 1 };
+    this.add(finish, 'directories');
+    return finish;
   }
 
   /** One child of a directory is done; the last one completes the directory, and so on upwards. */
   private async leave(finish: Finish | undefined): Promise<void> {
-    for (let at = finish; at !== undefined && !this.stopped && --at.open === 0; at = at.parent) {
+    for (let at = finish; at !== undefined && !this.stopped && --at.open === 0; at = at.step.parent) {
       const full = at;
-      if ((await this.tried(() => this.complete(full))) === 'deferred') return;
+      if ((await this.tried(full.step, () => this.complete(full))) === 'deferred') return;
     }
   }
 
-  private async complete({ own, folder, source, isNew, isEmpty }: Finish): Promise<Progress> {
-    await Promise.all([folder.close(), source.close()]);
+  /**
+   * The listing of a directory that is being removed lacks entries, so a copy counts only if the directory has not been replaced. That of a
+   * directory without a successor is kept.
+   */
+  private async discardIfReplaced({ step, isNew, isGone, tally }: Finish): Promise<void> {
+    const { from, node, to, name, parent } = step;
+    const current = await currentEntry(from, node.name, !parent);
+    if (!current) return this.add(parent, 'vanished', isGone ? 1 : 0);
+    if (!isGone && isSameInode(node, current.node)) return;
+    this.hardLinks.forgetBelow(pathOf(to, name));
+    if (isNew) await attempt('Failed to replace', pathOf(to, name), () => discardDirectory(to, name));
+    if (isNew && !parent) this.made = undefined;
+    for (const field of TALLIED) this.add(parent, field, -(tally[field] ?? 0));
+    throw new SourceGone(pathOf(from, node.name));
+  }
+
+  private async complete(finish: Finish): Promise<Progress> {
+    const { step, own, folder, source, isNew, isEmpty } = finish;
+    if (own) await Promise.all([folder.close(), source.close()]);
+    await this.discardIfReplaced(finish);
     if (!own) return 'done';
-    const { step, metadata, created } = own;
+    const { metadata, created } = own;
     const apply = (): Promise<Progress> => this.applyMetadata(step, metadata, { isNew, isEmpty });
     const attributes = created && metadata.preservedAttributes(created.inode.mode);
     if (!attributes) return apply();
@@ -256,7 +325,7 @@ export class Copier {
       this.slots.release();
       return;
     }
-    const task = this.tried(work)
+    const task = this.tried(step, work)
       .then((progress) => (progress === 'deferred' ? undefined : this.leave(step.parent)))
       .finally(() => {
         this.running.delete(task);
@@ -285,7 +354,7 @@ export class Copier {
     await this.hardLinks.copyOrLink(node, { folder: to, name }, copy, async (first) => {
       const path = pathOf(to, name);
       if (await this.existingTarget(step)) await attempt('Failed to replace', path, () => to.remove(name));
-      if (await attempt('Failed to create hard link', path, () => to.makeHardLink(name, first))) return this.count(node);
+      if (await attempt('Failed to create hard link', path, () => to.makeHardLink(name, first))) return this.count(step);
       this.metadata.onUnsupported(pathOf(step.from, node.name), 'hard link');
       return copy();
     });
@@ -293,26 +362,33 @@ export class Copier {
   }
 
   private async copyEntry(step: Step, commit: 'batched' | 'alone'): Promise<Progress> {
+    const { from, node } = step;
+    const metadata = await ofSource('Failed to stat', from, node, () => Metadata.read(from, node, this.metadata));
+    // Opened before any request to the target, during which it could be replaced.
+    const source = node.kind === 'file' ? await ofSource('Failed to open', from, node, () => from.openSource(node)) : undefined;
+    try {
+      return await this.store(step, metadata, source, commit);
+    } finally {
+      // Everything has been read, and a batch may already hold the file.
+      await source?.close().catch(() => undefined);
+    }
+  }
+
+  private async store(step: Step, metadata: Metadata, source: SourceFile | undefined, commit: 'batched' | 'alone'): Promise<Progress> {
     const { from, node, to, name } = step;
     const path = pathOf(to, name);
     const existing = await this.existingTarget(step);
-    const metadata = await ofSource('Failed to stat', from, node, () => Metadata.read(from, node, this.metadata));
     const [mode, { policy }] = [metadata.initialMode(existing), metadata];
     const makeWay = async (): Promise<void> => {
       if (existing && this.isReplaced(existing, node)) await attempt('Failed to replace', path, () => to.remove(name));
     };
     const batch = { isJoined: false };
     const defer = (body: EntryBody): boolean => (batch.isJoined = commit === 'batched' && !existing && this.defer(step, metadata, body));
-    if (node.kind === 'file') {
-      const source = await ofSource('Failed to open', from, node, () => from.openSource(node));
-      try {
-        await makeWay();
-        const file = { source, sourcePath: pathOf(from, node.name), listedSize: node.size, to, name, mode, policy };
-        await this.files.copy({ ...file, defer: (content) => defer({ kind: 'file', content }) });
-      } finally {
-        // Everything has been read, and a batch may already hold the file.
-        await source.close().catch(() => undefined);
-      }
+    if (source) {
+      await makeWay();
+      const file = { source, sourcePath: pathOf(from, node.name), listedSize: node.size, to, name, mode, policy };
+      const onBytes = (count: number): void => this.add(step.parent, 'bytes', count);
+      await this.files.copy({ ...file, onBytes, defer: (content) => defer({ kind: 'file', content }) });
     } else if (node.kind === 'symlink') {
       const target = await ofSource('Failed to read link', from, node, () => from.readLink(node));
       await makeWay();
@@ -336,14 +412,14 @@ export class Copier {
     const bytes = body.kind === 'file' ? body.content.length : 0;
     const finish = (): Promise<void> => {
       metadata.reportOmitted(false);
-      this.count(step.node);
+      this.count(step);
       return this.leave(step.parent);
     };
     const apply = (): Promise<Progress> => this.applyMetadata(step, metadata, { isNew: true, isEmpty: false });
     const what = body.kind === 'file' ? 'File write failed:' : 'Failed to create link';
     return this.batches.create(step.to, step.name, body, attributes, {
       onCommitted: async (created) => {
-        this.stats.bytes += bytes;
+        this.add(step.parent, 'bytes', bytes);
         if (mtimeNs === undefined || bytes === 0) return finish();
         const onFailed = (error: unknown): Promise<void> => this.repeat('Failed to set attributes of', step, error, apply);
         this.batches.update(created, { mtimeNs }, { onCommitted: finish, onFailed });
@@ -352,19 +428,20 @@ export class Copier {
     });
   }
 
-  private async applyMetadata(
-    { node, to, name }: Step,
-    metadata: Metadata,
-    state: { isNew: boolean; isEmpty: boolean },
-  ): Promise<Progress> {
+  private async applyMetadata(step: Step, metadata: Metadata, state: { isNew: boolean; isEmpty: boolean }): Promise<Progress> {
+    const { node, to, name } = step;
     await attempt('Failed to set attributes of', pathOf(to, name), () => metadata.apply(to, name, state));
-    if (node.kind !== 'directory') this.count(node);
+    if (node.kind !== 'directory') this.count(step);
     return 'done';
   }
 
-  private count({ kind }: TreeNode): void {
-    if (kind === 'symlink') this.stats.links++;
-    else this.stats.files++;
+  private count({ node, parent }: Step): void {
+    this.add(parent, node.kind === 'symlink' ? 'links' : 'files');
+  }
+
+  private add(directory: Finish | undefined, field: Tallied, count = 1): void {
+    this.stats[field] += count;
+    for (let at = directory; at; at = at.step.parent) at.tally[field] = (at.tally[field] ?? 0) + count;
   }
 
   /**
@@ -391,17 +468,5 @@ export class Copier {
       if ((existing.kind === 'directory') === (node.kind === 'directory')) return existing;
       throw new CopyError('Failed to create', pathOf(to, name), errnoError(existing.kind === 'directory' ? 'EISDIR' : 'ENOTDIR'));
     });
-  }
-}
-
-/** Runs a step that needs an entry of the source: when it fails because the entry is gone, that is told as such. */
-async function ofSource<T>(what: string, from: SourceFolder, node: TreeNode, step: () => Promise<T>): Promise<T> {
-  try {
-    return await step();
-  } catch (error) {
-    const path = pathOf(from, node.name);
-    const failure = new CopyError(what, path, error);
-    const isThere = isHopeless(failure.status) || (await from.node(node.name).catch(() => node)) !== undefined;
-    throw isThere ? failure : new SourceGone(path);
   }
 }

@@ -1,3 +1,4 @@
+import { objectIdEquals } from '@daos/common';
 import {
   DfsDirectory,
   DfsError,
@@ -14,12 +15,15 @@ import {
   type SpecialOptions,
   type XattrStore,
 } from '@daos/dfs';
-import { encodeByteText } from '@daos/gurt';
+import { decodeByteText, encodeByteText } from '@daos/gurt';
 
+import { pathBelow } from '../../place.js';
 import { entryAt, followPath } from '../entries.js';
 import { currentUmask, S_ISGID } from '../file_mode.js';
 import { objectIdentity, volumeOfMount, type Identity } from '../identity.js';
 import { ACCESS_ACL_XATTR, isAclXattr } from './access.js';
+import { SourceGone } from './copy_error.js';
+import { DfsSource } from './dfs_source.js';
 import {
   SELF,
   nodeOfInode,
@@ -79,6 +83,12 @@ export class DfsFolder implements TreeFolder {
     return found && this.nodeOf(name, found.inode);
   }
 
+  async resolve(name: Buffer): Promise<{ from: DfsFolder; node: TreeNode }> {
+    const { folder, inode, stat } = await entryAt(this.files, pathBelow(this.path, decodeByteText(name)));
+    const { mode, uid, gid } = stat;
+    return { from: new DfsFolder(this.files, folder, this.path), node: this.nodeOf(name, { ...inode, mode, uid, gid }) };
+  }
+
   async referent(name: Buffer): Promise<Identity | undefined> {
     try {
       const { inode } = await entryAt(this.files, await followPath(this.files, pathOf(this, name)));
@@ -104,6 +114,7 @@ export class DfsFolder implements TreeFolder {
   async readLink(node: TreeNode): Promise<Buffer> {
     // The listing does not carry targets.
     const found = await this.folder.find(node.name, 'readlink');
+    if (found) this.requireSame(node, found.inode);
     if (found?.target) return found.target;
     throw new DfsError(found ? 'EINVAL' : 'ENOENT', 'readlink', pathOf(this, node.name));
   }
@@ -112,6 +123,7 @@ export class DfsFolder implements TreeFolder {
     const listed = listedOf(node);
     if (listed?.small) return (await (await this.open(node)).statFrom(listed.inode, undefined, listed.small)).mtimeNs;
     await using found = await this.lookup(node.name, 'r');
+    this.requireSame(node, found.inode);
     return (await found.stat()).mtimeNs;
   }
 
@@ -216,13 +228,21 @@ export class DfsFolder implements TreeFolder {
     }
   }
 
+  async removeDirectory(name: Buffer): Promise<void> {
+    await this.folder.remove(name, { isFolder: true });
+  }
+
   close(): Promise<void> {
     return this.folder.close();
   }
 
+  private requireSame(node: TreeNode, found: Inode): void {
+    if (isDfsNode(node) && !objectIdEquals(node.inode.oid, found.oid)) throw new SourceGone(pathOf(this, node.name));
+  }
+
   private async readSelected(node: TreeNode, isWanted: (key: string) => boolean): Promise<Map<string, Uint8Array>> {
     if (listedOf(node)?.mayHaveXattrs === false) return new Map();
-    const store = this.xattrsOf(node.name);
+    const store = this.xattrsOf(node.name, isDfsNode(node) ? node.inode : undefined);
     const keys = (await store.list()).filter(isWanted);
     return new Map<string, Uint8Array>(await Promise.all(keys.map(async (key) => [key, await store.get(key)] as const)));
   }
@@ -236,8 +256,8 @@ export class DfsFolder implements TreeFolder {
     return new DfsFolder(this.files, folder, pathOf(this, name));
   }
 
-  private xattrsOf(name: Buffer): XattrStore {
-    return name.equals(SELF) ? this.folder.xattrs : this.folder.xattrsOf(name);
+  private xattrsOf(name: Buffer, meant?: Inode): XattrStore {
+    return name.equals(SELF) ? this.folder.xattrs : this.folder.xattrsOf(name, meant?.oid);
   }
 
   private async lookup(name: Buffer, access: 'r' | 'rw'): Promise<DfsHandle> {
@@ -254,48 +274,6 @@ export class DfsFolder implements TreeFolder {
 
   private nodeOf(name: Buffer, inode: Inode, listed?: DirectoryEntryWithContent): DfsNode {
     return Object.assign(nodeOfInode(volumeOfMount(this.files), name, inode), { inode, listed });
-  }
-}
-
-class DfsSource implements SourceFile {
-  /** Of the data that were found last. */
-  private dataEnd = 0;
-
-  constructor(
-    private readonly file: DfsFile,
-    /** All of the file, if the listing has read it. */
-    private readonly content: Buffer | undefined,
-  ) {}
-
-  /** Is asked with rising offsets. The beginning counts as data: most files end in their first piece, which costs less than a search. */
-  async nextData(offset: number): Promise<number | undefined> {
-    if (offset === 0 || offset < this.dataEnd) return offset;
-    const start = await this.file.seek('data', offset);
-    if (start === undefined) return undefined;
-    this.dataEnd = Number((await this.file.seek('hole', start)) ?? start);
-    return Number(start);
-  }
-
-  read(into: Uint8Array, offset: number): Promise<number> {
-    return this.content ? Promise.resolve(this.content.subarray(offset).copy(into)) : this.file.read(into, offset);
-  }
-
-  async size(): Promise<number> {
-    return Number(await this.file.size());
-  }
-
-  async isStillThere(): Promise<boolean> {
-    try {
-      await this.file.stat();
-      return true;
-    } catch (error) {
-      if (isDfsError(error, 'ENOENT')) return false;
-      throw error;
-    }
-  }
-
-  close(): Promise<void> {
-    return this.file.close();
   }
 }
 

@@ -1,6 +1,6 @@
-import { CopyError, SourceGone, attempt, isHopeless } from './copy_error.js';
+import { CopyError, attempt, isHopeless } from './copy_error.js';
 import { pathOf, type ModePolicy, type SourceFile, type TargetFile, type TreeFolder } from './folder.js';
-import { dataRuns } from './holes.js';
+import { attemptRead } from './replacement.js';
 import { BufferPool } from './slots.js';
 
 const KIB = 1024;
@@ -11,7 +11,6 @@ const SMALL_BYTES_MAX = 256 * KIB;
 /** Larger files move in pieces of this size, several at once. */
 const PIECE_BYTES = 4 * MIB;
 const PIECES_IN_FLIGHT = 4;
-const PAGE_BYTES = 4 * KIB;
 
 /** A file to copy: where it comes from and where it goes to. */
 export interface FileStep {
@@ -23,6 +22,8 @@ export interface FileStep {
   readonly name: Buffer;
   readonly mode: number;
   readonly policy: ModePolicy;
+  /** Is called with bytes as they arrive, and with a negative number for those that are removed again. */
+  readonly onBytes: (count: number) => void;
   /** Is offered the content of a small file, which is valid only during the call. True when it takes over storing the file. */
   readonly defer: (content: Buffer) => boolean;
 }
@@ -35,8 +36,6 @@ export class FileCopier {
   constructor(
     filesInFlight: number,
     private readonly signal: AbortSignal,
-    /** Told of bytes as they arrive, and, as a negative number, of those that are taken back. */
-    private readonly onBytes: (count: number) => void,
   ) {
     this.small = new BufferPool(filesInFlight, SMALL_BYTES_MAX);
   }
@@ -48,16 +47,15 @@ export class FileCopier {
   }
 
   /** Copies a file that fits one buffer; false when it turns out not to. */
-  private async copySmall({ source, sourcePath, to, name, mode, policy, defer }: FileStep): Promise<boolean> {
+  private async copySmall({ source, sourcePath, to, name, mode, policy, defer, onBytes }: FileStep): Promise<boolean> {
     const buffer = await this.small.take();
     try {
-      const length = await attempt('File read failed:', sourcePath, () => source.read(buffer, 0));
+      const length = await attemptRead('File read failed:', sourcePath, () => source.read(buffer, 0));
       if (length === buffer.length) return false;
       const data = buffer.subarray(0, length);
-      if (mayBeOfRemoved(data)) await requirePresent(source, sourcePath);
       if (defer(data)) return true;
       await attempt('File write failed:', pathOf(to, name), () => to.storeFile(name, data, mode, policy));
-      this.onBytes(length);
+      onBytes(length);
       return true;
     } finally {
       this.small.give(buffer);
@@ -67,20 +65,19 @@ export class FileCopier {
   private async copyLarge(step: FileStep): Promise<void> {
     const { source, sourcePath, to, name, mode, policy } = step;
     const targetPath = pathOf(to, name);
-    const size = await attempt('Failed to stat', sourcePath, () => source.size());
+    const size = await attemptRead('Failed to stat', sourcePath, () => source.size());
     const target = await attempt('Failed to create', targetPath, () => to.createFile(name, mode, policy));
-    const run = new PieceRun(step, target, targetPath, this.onBytes);
+    const run = new PieceRun(step, target, targetPath);
     try {
       try {
         // Files of the kernel have contents and no size.
         await this.copyPieces(run, size === 0 ? Number.POSITIVE_INFINITY : size);
-        await requirePresent(source, sourcePath);
         await attempt('File write failed:', targetPath, () => target.complete(Math.min(run.end, size || run.end)));
       } finally {
         await target.close();
       }
     } catch (error) {
-      this.onBytes(-run.copied);
+      step.onBytes(-run.copied);
       // Best effort: the failure that is told is the first one.
       if (!(error instanceof CopyError && isHopeless(error.status))) await removeFile(to, name).catch(() => undefined);
       throw error;
@@ -127,7 +124,6 @@ class PieceRun {
     private readonly step: FileStep,
     private readonly target: TargetFile,
     private readonly targetPath: string,
-    private readonly onBytes: (count: number) => void,
   ) {}
 
   get isAtEnd(): boolean {
@@ -138,10 +134,10 @@ class PieceRun {
   async behindHole(offset: number, size: number): Promise<number> {
     const { source, sourcePath } = this.step;
     if (!Number.isFinite(size) || !source.nextData) return offset;
-    const start = await attempt('File read failed:', sourcePath, async () => source.nextData?.(offset));
+    const start = await attemptRead('File read failed:', sourcePath, async () => source.nextData?.(offset));
     // Nothing but a hole is left, or the source has shrunk.
     if (start === undefined) {
-      const sizeNow = await attempt('Failed to stat', sourcePath, () => source.size());
+      const sizeNow = await attemptRead('Failed to stat', sourcePath, () => source.size());
       this.end = Math.min(this.end, sizeNow);
     }
     const next = Math.min(start ?? size, size);
@@ -151,7 +147,7 @@ class PieceRun {
 
   async copy(into: Buffer, offset: number): Promise<void> {
     const { source, sourcePath } = this.step;
-    const length = await attempt('File read failed:', sourcePath, () => source.read(into, offset));
+    const length = await attemptRead('File read failed:', sourcePath, () => source.read(into, offset));
     if (length < into.length) this.end = Math.min(this.end, offset + length);
     if (length === 0) return;
     await attempt('File write failed:', this.targetPath, () => this.target.write(into.subarray(0, length), offset));
@@ -161,22 +157,11 @@ class PieceRun {
   /** Bytes that are there now; a hole needs nothing for that. */
   count(bytes: number): void {
     this.copied += bytes;
-    this.onBytes(bytes);
+    this.step.onBytes(bytes);
   }
 }
 
 /** A device that was written to stays. */
 async function removeFile(folder: TreeFolder, name: Buffer): Promise<void> {
   if ((await folder.node(name))?.kind === 'file') await folder.remove(name);
-}
-
-/** Whether data could be what is read of a file in a container after its removal: nothing, or zeros in place of chunks. */
-function mayBeOfRemoved(data: Buffer): boolean {
-  const [first] = dataRuns(data, PAGE_BYTES);
-  return first === undefined || first[1] - first[0] < data.length;
-}
-
-async function requirePresent(source: SourceFile, path: string): Promise<void> {
-  if (source.isStillThere && !(await attempt('Failed to stat', path, () => source.isStillThere?.() ?? Promise.resolve(true))))
-    throw new SourceGone(path);
 }

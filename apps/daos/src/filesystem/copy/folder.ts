@@ -27,6 +27,10 @@ export interface TreeNode {
   readonly size: number | undefined;
   /** Set when it is not a directory and has several hard links; `key` is the same for all of them. */
   readonly hardLinks: { readonly key: string; readonly count: number } | undefined;
+  /** With `times`, it distinguishes the inodes that have one name in turn: see `isSameInode`. */
+  readonly inodeKey: string;
+  /** On this host only. */
+  readonly times?: { readonly birthtimeNs: bigint; readonly ctimeNs: bigint; readonly mtimeNs: bigint };
   /** A function, because on this host it costs a system call. */
   identity(): Identity;
 }
@@ -42,18 +46,13 @@ export interface FolderEntry {
  */
 export type ModePolicy = 'exact' | 'umask';
 
-/** A file open for reading. */
+/** A file open for reading. After it is removed or replaced, a call returns what it held, or fails with `SourceGone` or ESTALE. */
 export interface SourceFile {
   /** Fills `into` from `offset`; fewer bytes only at the end of the file. */
   read(into: Uint8Array, offset: number): Promise<number>;
   size(): Promise<number>;
   /** Where the next data from an offset on begin, behind a hole; undefined when only a hole is left. Absent where nobody knows. */
   nextData?(offset: number): number | undefined | Promise<number | undefined>;
-  /**
-   * Whether the name still leads to this file. Absent where an open file keeps its data when it is removed; where it does
-   * not, a removed file reads as empty or as zeros.
-   */
-  isStillThere?(): Promise<boolean>;
   close(): Promise<void>;
 }
 
@@ -74,6 +73,8 @@ export interface SourceFolder {
   nodes(options?: { readonly willRead: boolean }): AsyncIterable<TreeNode>;
   /** The entry with this name, symlinks not followed; undefined when there is none. */
   node(name: Buffer): Promise<TreeNode | undefined>;
+  /** As `node`, in the directory that has this one's path now; ENOENT when there is none. Absent where that makes no difference. */
+  resolve?(name: Buffer): Promise<{ readonly from: TreeFolder; readonly node: TreeNode }>;
   /** The identity of what a symlink leads to; undefined when it leads nowhere. */
   referent(name: Buffer): Promise<Identity | undefined>;
   openFolder(node: TreeNode): Promise<SourceFolder>;
@@ -113,6 +114,8 @@ export interface TreeFolder extends SourceFolder {
   writeXattrs(name: Buffer, xattrs: ReadonlyMap<string, Uint8Array>): Promise<string[]>;
   /** Removes an entry that is not a directory. */
   remove(name: Buffer): Promise<void>;
+  /** Removes an empty directory. */
+  removeDirectory(name: Buffer): Promise<void>;
 }
 
 export function pathOf(folder: SourceFolder, name: Buffer): string {
@@ -121,9 +124,22 @@ export function pathOf(folder: SourceFolder, name: Buffer): string {
 
 /** `volume`: see `Identity`. */
 export function nodeOfInode(volume: string, name: Buffer, { mode, uid, gid, oid, rdev = 0, linkCount = 1 }: Inode): TreeNode {
-  const hardLinks = linkCount > 1 ? { key: `${volume}/${objectIdToString(oid)}`, count: linkCount } : undefined;
+  const inodeKey = `${volume}/${objectIdToString(oid)}`;
+  const hardLinks = linkCount > 1 ? { key: inodeKey, count: linkCount } : undefined;
   const identity = (): Identity => objectIdentity(volume, oid);
-  return { name, kind: kindOf(mode), type: mode & S_IFMT, mode: mode & ~S_IFMT, uid, gid, rdev, size: undefined, hardLinks, identity };
+  return {
+    name,
+    kind: kindOf(mode),
+    type: mode & S_IFMT,
+    mode: mode & ~S_IFMT,
+    uid,
+    gid,
+    rdev,
+    size: undefined,
+    hardLinks,
+    inodeKey,
+    identity,
+  };
 }
 
 export function kindOf(mode: number): NodeKind {

@@ -1,5 +1,5 @@
-import { chmodSync, closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, unlinkSync } from 'node:fs';
-import { chmod, lchown, link, lstat, mkdir, opendir, readdir, readlink, symlink, unlink } from 'node:fs/promises';
+import { chmodSync, closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, unlinkSync, type BigIntStats } from 'node:fs';
+import { chmod, lchown, link, lstat, mkdir, opendir, readdir, readlink, rmdir, symlink, unlink } from 'node:fs/promises';
 
 import { S_IFMT } from '@daos/dfs';
 import { physicalPath } from '@daos/dfs/links';
@@ -9,7 +9,7 @@ import { fileXattr, fileXattrs, makeSpecialFile, removeFileXattr, setFileModifie
 import { currentUmask, PERMISSION_BITS, S_ISGID } from '../file_mode.js';
 import { hostIdentity, type Identity } from '../identity.js';
 import { ACCESS_ACL_XATTR, DEFAULT_ACL_XATTR, isAclXattr } from './access.js';
-import { errnoError } from './copy_error.js';
+import { SourceGone, errnoError } from './copy_error.js';
 import {
   kindOf,
   pathOf,
@@ -21,6 +21,7 @@ import {
   type TreeNode,
 } from './folder.js';
 import { LocalSource, localTarget, storeSync, type OpenTarget } from './local_file.js';
+import { isSameInode } from './replacement.js';
 
 /** Labels of this host's security modules, which mean nothing elsewhere. */
 const XATTRS_OF_HOST = /^security\.(selinux|ima|evm|SMACK64.*|apparmor)$/;
@@ -66,15 +67,24 @@ export class LocalFolder implements TreeFolder {
 
   async openSource(node: TreeNode): Promise<SourceFile> {
     // What was a file may be a FIFO by now.
-    return new LocalSource(openSync(this.child(node.name), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK), node.size);
+    const fd = openSync(this.child(node.name), constants.O_RDONLY | constants.O_NOFOLLOW | constants.O_NONBLOCK);
+    try {
+      const path = pathOf(this, node.name);
+      const opened = nodeOfStats(path, node.name, fstatSync(fd, { bigint: true }));
+      if (!isSameInode(node, opened) || opened.mode !== node.mode) throw new SourceGone(path);
+      return new LocalSource(fd, node.size);
+    } catch (error) {
+      closeSync(fd);
+      throw error;
+    }
   }
 
   readLink(node: TreeNode): Promise<Buffer> {
     return readlink(this.child(node.name), { encoding: 'buffer' });
   }
 
-  async modifiedNs({ name }: Pick<TreeNode, 'name'>): Promise<bigint> {
-    return (await lstat(this.child(name), { bigint: true })).mtimeNs;
+  async modifiedNs({ name, times }: Pick<TreeNode, 'name' | 'times'>): Promise<bigint> {
+    return (times ?? (await lstat(this.child(name), { bigint: true }))).mtimeNs;
   }
 
   async readXattrs({ name }: TreeNode): Promise<ReadonlyMap<string, Uint8Array>> {
@@ -189,6 +199,10 @@ export class LocalFolder implements TreeFolder {
     await unlink(this.child(name)).catch(ignore('ENOENT'));
   }
 
+  removeDirectory(name: Buffer): Promise<void> {
+    return rmdir(this.child(name));
+  }
+
   async close(): Promise<void> {
     // A local directory is only a path.
   }
@@ -227,7 +241,11 @@ export class LocalFolder implements TreeFolder {
 
 async function nodeAt(path: string, name: Buffer): Promise<TreeNode | undefined> {
   const stats = unless(['ENOENT'], () => lstatSync(encodeByteText(path), { bigint: true }));
-  if (!stats) return undefined;
+  return stats && nodeOfStats(path, name, stats);
+}
+
+function nodeOfStats(path: string, name: Buffer, stats: BigIntStats): TreeNode {
+  const inodeKey = `${stats.dev}:${stats.ino}`;
   const mode = Number(stats.mode);
   const isLinked = stats.nlink > 1n && !stats.isDirectory();
   return {
@@ -239,7 +257,9 @@ async function nodeAt(path: string, name: Buffer): Promise<TreeNode | undefined>
     gid: Number(stats.gid),
     rdev: Number(stats.rdev),
     size: Number(stats.size),
-    hardLinks: isLinked ? { key: `${stats.dev}:${stats.ino}`, count: Number(stats.nlink) } : undefined,
+    hardLinks: isLinked ? { key: inodeKey, count: Number(stats.nlink) } : undefined,
+    inodeKey,
+    times: stats,
     identity: () => hostIdentity(path, stats),
   };
 }

@@ -164,8 +164,8 @@ class CopyRun {
     const { isRecursive } = this.request;
     return attempt('Failed to stat', end.path, async () => {
       const { folder, name } = splitPath(followsLast(text, isRecursive ? 'entry' : 'target') ? await end.follow(end.path) : end.path);
-      const from = await end.folder(folder);
-      const node = await from.node(encodeByteText(name));
+      const [parent, last] = [await end.folder(folder), encodeByteText(name)];
+      const { from, node } = (await parent.resolve?.(last)) ?? { from: parent, node: await parent.node(last) };
       if (!node) throw missing(end.path);
       if (namesDirectory(text) && node.kind !== 'directory') throw errnoError('ENOTDIR');
       if (node.kind === 'special' && !isRecursive) {
