@@ -268,7 +268,7 @@ export const CONT_TGT_DESTROY = defineRpc({
 export const CONT_TGT_REMOVE = defineRpc({
   ...cont,
   name: 'CONT_TGT_REMOVE',
-  index: 140,
+  index: 170,
   callers: 'servers',
   request: { pool: f.uuid, container: f.uuid },
   reply: { isPartial: f.bool },
