@@ -78,7 +78,7 @@ export class Replacement {
     throw refusal(
       'DF_INVAL',
       `device ${uuid} cannot serve pool ${pool}: ${fault.detail}. Put back the disk with the current data. To use this one as a new ` +
-        `device, ${howToErase}; data that has no copy on another device is then lost`,
+        `device, ${howToErase}; data that has no copy on another device is then lost. If it is the only copy, see "ddb accept_stale_data"`,
     );
   }
 
