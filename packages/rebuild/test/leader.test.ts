@@ -135,6 +135,8 @@ describe('the leader of rebuild', () => {
     pool.isHeld = pool.isDone = true;
     pool.leader.holdChanged();
     expect(pool.leader.mayBeCopying).toBe(true);
+    await pool.pass(1000);
+    pool.leader.request(0);
     await pool.pass(20_000);
     expect([pool.leader.mayBeCopying, pool.calls]).toEqual([false, ['prepare FAIL_RECLAIM 2', 'start FAIL_RECLAIM 2']]);
     pool.isHeld = false;

@@ -3,8 +3,9 @@ import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
+import { abortRewrite, beginRewrite } from '@daos/client/internal';
 import { ObjectType, objectIdToString } from '@daos/common';
-import { dfsContCreate } from '@daos/dfs';
+import { dfsContCreate, dfsMount } from '@daos/dfs';
 import { seededRandom, type Random } from '@daos/gurt';
 import { seedsOf, until } from '@daos/gurt/testing';
 
@@ -23,8 +24,14 @@ interface Queried {
   rebuild: { state: string };
 }
 
-async function rebuild(verb: 'exclude' | 'reintegrate', rank: number): Promise<void> {
-  expect(await site.temp.dmg(['pool', verb, `--ranks=${rank}`, 'tank'])).toMatchObject({ code: 0 });
+async function rebuild(
+  verb: 'exclude' | 'reintegrate',
+  rank: number,
+  flags: string[] = [],
+  meanwhile?: () => Promise<unknown>,
+): Promise<void> {
+  expect(await site.temp.dmg(['pool', verb, `--ranks=${rank}`, ...flags, 'tank'])).toMatchObject({ code: 0 });
+  await meanwhile?.();
   await until(async () => {
     const { response } = JSON.parse((await site.temp.dmg(['-j', 'pool', 'query', 'tank'])).stdout) as { response: Queried };
     return response.rebuild.state === 'done' && response.disabled_targets === (verb === 'exclude' ? 1 : 0);
@@ -52,6 +59,18 @@ async function killedOnce(command: string, label: string, wanted: string[], rand
   if (isInterrupted) await site.done(command);
   expect(await contentOf(label)).toEqual(wanted);
   return isInterrupted;
+}
+
+/** Fills a container, and leaves a rewrite of it interrupted. Returns the earlier state. */
+async function interrupt(label: string): Promise<string[]> {
+  const random = seededRandom(3);
+  await site.using(label, (container) => changeFiles(container, random, 60));
+  const before = await contentOf(label);
+  await site.using(label, async (container) => {
+    await beginRewrite(container, 'stable', 'refuse');
+    await changeFiles(container, random, 60);
+  });
+  return before;
 }
 
 describe('on four engines', () => {
@@ -111,6 +130,52 @@ describe('on four engines', () => {
           expect(await site.done(`container check tank ${one}`)).toContain('inconsistent: 0');
           await site.pool.contDestroy(one);
         }
+      }
+    },
+    TEST_MS,
+  );
+
+  it('a rollback that does not fit is undone, with its times and its space', async () => {
+    await dfsContCreate(site.pool, { label: 'tight', props: { rd_fac: '0', total_quota: '70MiB' } });
+    await site.using('tight', async (container) => {
+      await using dfs = await dfsMount(container);
+      for (const name of ['old', 'new']) {
+        await dfs.writeFile('/file', Buffer.alloc(30 << 20, name));
+        await container.createSnapshot({ name });
+      }
+    });
+    const before = await site.dump('tight');
+    expect(await site.refused('container rollback tank tight --snap old')).toMatch(/does not fit.*total_quota:SIZE/);
+    expect([await site.dump('tight'), await site.snapshots('tight')]).toEqual([before, ['old', 'new']]);
+    expect(await site.done('filesystem diff tank tight --since new')).toBe('');
+    await site.done('filesystem put - daos://tank/tight/more', 'x'.repeat(5 << 20));
+    await site.pool.contDestroy('tight');
+  });
+
+  it(
+    'an interrupted rewrite is undone during a rebuild, and on a target that returns with the only copies',
+    async () => {
+      const labels = ['single', 'coded', 'replicated'];
+      await dfsContCreate(site.pool, { label: 'single', props: { rd_fac: '0' }, chunkSize: CHUNK_BYTES });
+      await dfsContCreate(site.pool, { label: 'coded', props: REDUNDANT, fileClass: 'EC_2P1G1', chunkSize: CHUNK_BYTES });
+      await dfsContCreate(site.pool, { label: 'replicated', props: REDUNDANT, chunkSize: CHUNK_BYTES });
+      const before = await Promise.all(labels.map(interrupt));
+      await site.using('single', (single) =>
+        rebuild('exclude', 2, ['--force'], async () => {
+          const stable = await single.findSnapshot('stable');
+          await abortRewrite(single, stable);
+          await single.destroySnapshot(stable);
+          await site.done('container rollback tank replicated --snap stable');
+        }),
+      );
+      await setTimeout(AGGREGATED_MS);
+      await rebuild('reintegrate', 2, [], () => site.done('container rollback tank coded --snap stable'));
+      await site.done('container set-prop tank single status:healthy');
+      expect(await Promise.all(labels.map(contentOf))).toEqual(before);
+      for (const label of labels) {
+        await site.using(label, (container) => changeFiles(container, seededRandom(4), 10));
+        expect(await site.done(`container check tank ${label}`)).toContain('inconsistent: 0');
+        await site.pool.contDestroy(label);
       }
     },
     TEST_MS,

@@ -186,3 +186,19 @@ it.each(seedsOf('changes/undo', 3, VOS_VARIABLES))(
     }
   },
 );
+
+it("an undo restores an object's last write, although aggregation has removed the only key that was changed", async () => {
+  const rig = await Rig.create();
+  try {
+    const { container } = rig;
+    const object = { oid: unitOid(0), flavours: HASHED, flags: 0 };
+    await container.update({ ...object, epoch: 5n, dkey: bytes('kept'), iods: [single(bytes('a'), 1)], values: [bytes('x')] });
+    await container.punch({ ...object, epoch: 15n, dkey: bytes('absent') });
+    await rig.aggregate(0, 10);
+    await rig.aggregate(11, 20, AggregateFlag.KEEP_CHANGES);
+    await vosUndo(container, { lo: 11n, hi: 20n });
+    expect(container.queryKey({ ...object, epoch: 30n }).maxWrite).toBe(5n);
+  } finally {
+    await rig.destroy();
+  }
+});

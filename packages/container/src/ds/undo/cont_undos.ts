@@ -79,6 +79,7 @@ export class ContUndos {
     for (const { container, targetId, lo, hi } of all) {
       const target = targets.find(({ id }) => id === targetId);
       if (!target) continue;
+      await service.host.quiesce(target, service.pool.uuid, container);
       await this.discard(target, container, { lo, hi }, this.term.signal);
       await service.pool.change(async (tx) => forgetMissedUndo(tx, container, targetId));
     }
