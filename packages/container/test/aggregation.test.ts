@@ -8,6 +8,7 @@ import { telemetry } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
 import type { ReclaimMode } from '@daos/pool/ds';
 import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
+import { vosChanges } from '@daos/vos/internal';
 import { jest } from '@jest/globals';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
@@ -124,6 +125,26 @@ describe('aggregation of a pool on one target', () => {
     expect([seen, container.query().hae]).toEqual([[[uuid, 35n, 0n]], 35n]);
     await aggregator.leave(uuid);
     expect(seen[1]).toBe(uuid);
+  });
+
+  it.each(['lazy', 'disabled'] as const)('completes an upgraded change log on a busy target with reclaim:%s', async (mode) => {
+    const { store } = vos as unknown as { store: { hasChangeLog: boolean } };
+    store.hasChangeLog = false;
+    await vos.containerCreate((uuid = uuidGenerate()));
+    container = vos.containerOpen(uuid);
+    await history4();
+    await container.aggregate({ lo: 0n, hi: 15n });
+    await container.aggregate({ lo: 16n, hi: 25n });
+    const list = (): unknown[] => [...vosChanges(container, { since: 25n, until: 50n, limit: 10 }).items];
+    expect(list).toThrow('run dmg pool upgrade');
+    store.hasChangeLog = true;
+    expect(list).toThrow('still running');
+    [reclaim, isIdle, history] = [mode, false, { ...history, snapshots: [25n], snapshotDeleted: 900n }];
+    await aggregator.round();
+    expect([list().length > 0, vos.containersToBackfill()]).toEqual([true, []]);
+    [reclaim, isIdle] = ['time', true];
+    await aggregator.round();
+    expect([await read(15n), await read(25n)]).toEqual(['', 'b']);
   });
 
   it('keeps what snapshots and newer readers see, and nothing else', async () => {
@@ -435,6 +456,7 @@ describe('aggregation of a pool on one target', () => {
           query: () => vos.query(),
           supersededEpoch: () => 0n,
           hastenRelease: () => false,
+          containersToBackfill: () => [],
           containerOpen: (of) => Object.assign(vos.containerOpen(of), { aggregate: () => Promise.reject(damaged) }),
         },
         cellRecords: () => Promise.resolve(4096),

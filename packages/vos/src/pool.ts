@@ -132,6 +132,16 @@ export class PoolHandle implements VosPool {
     return [...this.changes.list(), ...open.map(({ changed }) => changed)];
   }
 
+  containersToBackfill(): Uuid[] {
+    this.checkOpen();
+    const { store, rows } = this;
+    if (!store.hasChangeLog) return [];
+    return rows.list().filter((uuid) => {
+      const row = rows.get(uuid);
+      return row && !new ChangeLog(store, row.no).isComplete;
+    });
+  }
+
   supersededEpoch(container: Uuid, tier: VosTier): Epoch {
     const superseded = this.superseded.get(container.toLowerCase());
     const epochs = this.tiersThatRelieve(tier).map((of) => superseded?.epochOf(of) ?? 0n);

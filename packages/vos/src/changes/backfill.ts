@@ -11,6 +11,11 @@ import { Space } from '../layout/spaces.js';
 import { SPACE_PER_UPDATE_BYTES } from '../space.js';
 import type { ExtentRef } from '../value/extent/extent_ref.js';
 
+export interface BackfillOptions extends SliceOptions {
+  /** A snapshot was destroyed, and no scan has reclaimed its data yet. All versions become pending then, so that aggregation finds them. */
+  readonly isScanOwed?: boolean;
+}
+
 /** Versions that are read in one go. */
 const PAGE_VERSIONS = 64;
 
@@ -28,10 +33,10 @@ export class Backfill {
   constructor(
     private readonly container: Container,
     private readonly snapshots: readonly Epoch[],
-    options: SliceOptions,
+    options: BackfillOptions,
   ) {
     this.pacer = new Pacer(container.store.umem, () => container.checkOpen(), options);
-    this.hae = container.hae;
+    this.hae = options.isScanOwed ? 0n : container.hae;
     const [first = EPOCH_MAX] = snapshots;
     this.floor = first < this.hae ? first : this.hae;
   }

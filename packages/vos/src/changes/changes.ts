@@ -1,13 +1,12 @@
 import { DaosError, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
 
 import { isIn } from '../aggregate/aggregation_context.js';
-import type { SliceOptions } from '../aggregate/pacer.js';
 import { stateOf } from '../container.js';
 import { compareBytes, ownCopy } from '../layout/bytes.js';
 import { ChangeRow } from '../layout/spaces.js';
 import { unitOidDecode } from '../layout/unit_oid.js';
 import type { VosContainer, VosObjects, VosPage } from '../types.js';
-import { Backfill } from './backfill.js';
+import { Backfill, type BackfillOptions } from './backfill.js';
 import { filedKeyOf, pendingChangesOf, type ChangeRows, type ChangedKey } from './change_rows.js';
 
 /** A dkey that was modified, or without one an object that was punched. */
@@ -35,11 +34,14 @@ export interface VosChangesParams {
  * DER_NOTSUPPORTED unless `vosTracksChanges`.
  */
 export function vosChanges(container: VosObjects, params: VosChangesParams): VosPage<VosChange> {
-  const { changes, uuid } = stateOf(container);
+  const { changes, store, uuid } = stateOf(container);
   const { since, until, limit, anchor, includes } = params;
   if (since <= 0n || until <= since) throw new DaosError('INVAL', `cannot list the changes from epoch ${since} to ${until}`);
   if (!changes.isComplete) {
-    throw new DaosError('NOTSUPPORTED', `container ${uuid} has no change log yet: run dmg pool upgrade, and wait for aggregation`);
+    const remedy = store.hasChangeLog
+      ? 'the upgrade of its pool is still running; retry when dmg pool query no longer shows it'
+      : 'its pool needs an upgrade; run dmg pool upgrade';
+    throw new DaosError('NOTSUPPORTED', `container ${uuid} has no change log yet: ${remedy}`);
   }
   changes.writeBack();
   const items: VosChange[] = [];
@@ -80,7 +82,11 @@ export function vosNeedsAggregation(container: VosContainer, range: EpochRange):
 }
 
 /** Completes the change log, if the shard's layout has one: see `Backfill`. */
-export async function vosChangesBackfill(container: VosContainer, snapshots: readonly Epoch[], options: SliceOptions = {}): Promise<void> {
+export async function vosChangesBackfill(
+  container: VosContainer,
+  snapshots: readonly Epoch[],
+  options: BackfillOptions = {},
+): Promise<void> {
   const state = stateOf(container);
   const { changes, store } = state;
   if (store.hasChangeLog && !changes.isComplete) await state.runSliced(() => new Backfill(state, snapshots, options).run());

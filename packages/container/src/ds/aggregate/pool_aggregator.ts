@@ -43,7 +43,10 @@ export interface ContHistory {
 /** What aggregation needs of its target. */
 export interface AggregatorHost {
   readonly target: number;
-  readonly vos: Pick<VosPool, 'uuid' | 'containersChanged' | 'containerOpen' | 'query' | 'supersededEpoch' | 'hastenRelease'>;
+  readonly vos: Pick<
+    VosPool,
+    'uuid' | 'containersChanged' | 'containersToBackfill' | 'containerOpen' | 'query' | 'supersededEpoch' | 'hastenRelease'
+  >;
   reclaim(): ReclaimMode;
   /** No client I/O keeps this target busy. */
   isIdle(): boolean;
@@ -110,6 +113,8 @@ const log = getLogger('cont');
  * since they were aggregated, or that lost a snapshot → for each: ask the leader for its snapshots, then take the upper
  * bound, then have whole stripes encoded, then aggregate up to each snapshot and up to the bound. A container is looked at once
  * per gap, more often when space is short. Containers take turns, so a long pass delays no other.
+ *
+ * After an upgrade, a container's first pass completes its change log. That depends neither on `reclaim` nor on an idle target.
  */
 export class PoolAggregator {
   private readonly stopped = new AbortController();
@@ -129,8 +134,9 @@ export class PoolAggregator {
   private readonly valuesTo = new Map<Uuid, Epoch>();
   /** Containers with stripes that had to wait. */
   private readonly unencoded = new Set<Uuid>();
-  /** Containers whose change log is being completed: they stay due when that is interrupted. */
-  private readonly backfilling = new Set<Uuid>();
+  /** Containers whose change log is incomplete. The first round lists them: later ones are complete from the start. */
+  private unlogged: Set<Uuid> | undefined;
+  private readonly backfillRests = new Rests();
   private readonly growth = new GrowthWatch();
   private lookedAtMs = -Infinity;
   private wasShort = false;
@@ -211,7 +217,8 @@ export class PoolAggregator {
     for (const known of [this.notified, this.followedUp, this.transformed, this.resting, this.valuesTo, this.cellRecords, this.unencoded])
       known.delete(container);
     await this.interrupt(container);
-    this.backfilling.delete(container);
+    this.unlogged?.delete(container);
+    this.backfillRests.delete(container);
     this.host.encoding?.()?.leave(container);
   }
 
@@ -254,7 +261,7 @@ export class PoolAggregator {
     const { gap, roundMs, pressureRoundMs } = this.timing;
     if (this.isShort()) return turns.sleep(pressureRoundMs);
     const pending = this.notified.size + this.unencoded.size + this.resting.size + vos.containersChanged().length;
-    this.isDormant = pending === 0;
+    this.isDormant = pending === 0 && !this.unlogged?.size;
     await turns.sleep(this.isDormant ? Math.max(roundMs, hlcToMs(gap) / 2) : roundMs);
     this.isDormant = false;
   }
@@ -277,9 +284,11 @@ export class PoolAggregator {
 
   /** Gives each container that is due its first turn. */
   private async startPasses(): Promise<void> {
+    const unlogged = (this.unlogged ??= new Set(this.host.vos.containersToBackfill()));
+    if (unlogged.size > 0) await this.startBackfills(unlogged);
     if (this.host.reclaim() === 'disabled') return;
     const bloated = this.bloated();
-    const slowed = new Set([...this.slowed(), ...bloated]);
+    const slowed = new Set([...this.slowed(), ...bloated, ...unlogged]);
     for (const [uuid, pass] of this.passes) pass.isSlowed ||= slowed.has(uuid);
     const waits = this.waitsForIdle();
     if (waits && slowed.size === 0) return;
@@ -290,9 +299,40 @@ export class PoolAggregator {
       if (this.passes.has(uuid) || (waits && !slowed.has(uuid))) continue;
       while (this.passes.size >= PASSES_MAX) await this.continuePasses();
       if (this.stopped.signal.aborted || this.holds.isAll) return;
-      if (!this.host.isDeparting(uuid)) await this.newPass(uuid, slowed.has(uuid)).turn();
+      if (!this.host.isDeparting(uuid)) await this.newPass(uuid, slowed.has(uuid), (pass) => this.aggregate(uuid, pass)).turn();
     }
     if ([...bloated].some((container) => due.has(container))) this.growth.aggregated(this.host.vos.query());
+  }
+
+  private async startBackfills(unlogged: ReadonlySet<Uuid>): Promise<void> {
+    for (const uuid of unlogged) {
+      // Half of the passes are left to aggregation, and passes that wait for an idle target do not count.
+      const urgent = [...this.passes.values()].filter(({ isSlowed }) => isSlowed);
+      if (urgent.length >= PASSES_MAX / 2 || this.stopped.signal.aborted || this.holds.isAll) return;
+      if (this.passes.has(uuid) || this.host.isDeparting(uuid) || this.backfillRests.isResting(uuid, false)) continue;
+      await this.newPass(uuid, true, (pass) => this.backfill(uuid, pass)).turn();
+    }
+  }
+
+  /** After a failure, or with a full index, aggregation gets its turn before the next attempt. */
+  private async backfill(uuid: Uuid, pass: Pass): Promise<void> {
+    const { signal } = pass;
+    let container: VosContainer | undefined;
+    try {
+      const history = await this.asked(this.host.history(uuid), signal);
+      container = this.host.vos.containerOpen(uuid);
+      const isScanOwed = this.hasLostSnapshot(container, history);
+      await vosChangesBackfill(container, history.snapshots, { isScanOwed, signal, yield: () => this.pace(pass) });
+      if (!vosTracksChanges(container)) throw new DaosError('NOSPACE', 'the index is full; delete data, or grow the pool');
+      this.unlogged?.delete(uuid);
+      this.backfillRests.delete(uuid);
+    } catch (error) {
+      if (signal.aborted || isDaosError(error, 'NO_HDL', 'BUSY')) return;
+      this.backfillRests.incomplete(uuid, 0n);
+      if (!isDaosError(error, 'NONEXIST')) log.warn(`cannot complete the change log of container ${uuid} yet: ${String(error)}`);
+    } finally {
+      container?.close();
+    }
   }
 
   /** Gives each pass a turn. Those that would spend it waiting for an idle target do not delay the others. */
@@ -322,7 +362,7 @@ export class PoolAggregator {
 
   private due(slowed: ReadonlySet<Uuid>): Set<Uuid> {
     // what a deleted snapshot kept apart is older than a hold
-    const unfinished = [...this.notified, ...this.unencoded, ...this.backfilling];
+    const unfinished = [...this.notified, ...this.unencoded];
     const due = new Set(this.holds.epoch > 0n ? [] : [...unfinished, ...(this.host.encoding?.()?.due() ?? [])]);
     for (const change of this.host.vos.containersChanged()) if (this.isDue(change, slowed.has(change.uuid))) due.add(change.uuid);
     const isWanted = performance.now() < this.wantedUntilMs;
@@ -345,8 +385,8 @@ export class PoolAggregator {
     return done > this.holds.epoch ? done : this.holds.epoch;
   }
 
-  private newPass(uuid: Uuid, isSlowed: boolean): Pass {
-    const pass = new Pass(this.awaitsFullScan(uuid), (own) => this.aggregate(uuid, own).finally(() => this.passes.delete(uuid)));
+  private newPass(uuid: Uuid, isSlowed: boolean, run: (pass: Pass) => Promise<void>): Pass {
+    const pass = new Pass(this.awaitsFullScan(uuid), (own) => run(own).finally(() => this.passes.delete(uuid)));
     pass.isSlowed = isSlowed;
     this.passes.set(uuid, pass);
     return pass;
@@ -408,8 +448,7 @@ export class PoolAggregator {
       if (this.holds.epoch > 0n) return await this.newerValues(container, history, upper, pass);
       const { snapshots, snapshotDeleted } = history;
       const { hae } = container.query();
-      // an earlier run of the engine that was through with it has left a later epoch as aggregated
-      const isFullScan = snapshotDeleted > hae && snapshotDeleted > (this.followedUp.get(uuid) ?? 0n);
+      const isFullScan = this.hasLostSnapshot(container, history);
       const hasWork = vosTracksChanges(container) ? (range: EpochRange) => vosNeedsAggregation(container, range) : undefined;
       const kept = history.mayBeUndone ? AggregateFlag.KEEP_CHANGES : 0;
       for (const { range, flags } of aggregationSteps({ hae, snapshots, upper, isFullScan, hasWork })) {
@@ -418,13 +457,15 @@ export class PoolAggregator {
         if (!isComplete) return false;
       }
       if (isFullScan && upper > 0n) this.followedUp.set(uuid, snapshotDeleted);
-      this.backfilling.add(uuid);
-      await vosChangesBackfill(container, snapshots, this.slicesOf(pass));
-      this.backfilling.delete(uuid);
       return true;
     } finally {
       container.close();
     }
+  }
+
+  private hasLostSnapshot(container: VosContainer, { snapshotDeleted }: ContHistory): boolean {
+    // an earlier run of the engine that was through with it has left a later epoch as aggregated
+    return snapshotDeleted > container.query().hae && snapshotDeleted > (this.followedUp.get(container.uuid) ?? 0n);
   }
 
   /** What may be done beside a hold. False when something was left for later. */
@@ -466,10 +507,14 @@ export class PoolAggregator {
   }
 
   private async rest(pass: Pass): Promise<'tight' | 'slack' | 'stop'> {
+    return this.host.reclaim() === 'disabled' ? 'stop' : this.pace(pass);
+  }
+
+  private async pace(pass: Pass): Promise<'tight' | 'slack' | 'stop'> {
     await pass.makeWay();
     const reclaim = this.host.reclaim();
     const { turns } = this.host;
-    if (reclaim === 'disabled' || pass.signal.aborted) return 'stop';
+    if (pass.signal.aborted) return 'stop';
     if (this.isShort() || this.host.isIdle()) {
       await turns.yield();
       return 'tight';
