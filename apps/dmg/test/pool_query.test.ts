@@ -116,6 +116,16 @@ describe('dmg pool query', () => {
 describe('dmg pool list', () => {
   const listed = ListPoolsResp.fromPartial({ pools: [{ uuid: UUID, label: 'p1', svcReps: [0], state: 'Ready' }] });
 
+  it.each([
+    ['needed', 'Yes'],
+    ['running', 'Running'],
+  ])('and query show an upgrade that is %s', async (shardUpgrade, cell) => {
+    const replies = { ListPools: listed, PoolQuery: pool({ shardUpgrade }) };
+    expect((await dmg(replies, 'pool', 'list')).out).toMatch(new RegExp(`UpgradeNeeded.* ${cell}\n`, 's'));
+    expect((await dmg(replies, 'pool', 'query', 'p1')).out).toContain(`Pool upgrade ${shardUpgrade}`);
+    expect((await dmg(replies, '-j', 'pool', 'list')).out).toContain(`"shard_upgrade": "${shardUpgrade}"`);
+  });
+
   it('shows size and use', async () => {
     expect((await dmg({ ListPools: listed, PoolQuery: pool() }, 'pool', 'ls')).out).toBe(
       'Pool Size   State Used Imbalance Disabled\n---- ----   ----- ---- --------- --------\np1   2.0 GB Ready 31%  0%        0/1\n',

@@ -65,6 +65,8 @@ export interface PoolInfo {
   readonly deadRanks: RankSet | undefined;
   readonly layoutVersion: number;
   readonly upgradeLayoutVersion: number;
+  /** Of the shards on the targets; the two versions above are those of the pool's metadata. */
+  readonly shardUpgrade?: 'needed' | 'running';
   readonly memFileBytes: bigint;
   readonly mdOnSsd: boolean;
   readonly selfHealPolicy: string;
@@ -99,6 +101,8 @@ export function formatPoolQuery(pool: PoolInfo): string {
   if (pool.layoutVersion !== pool.upgradeLayoutVersion && pool.upgradeLayoutVersion !== 0) {
     lines.push(`Pool layout out of date (${pool.layoutVersion} < ${pool.upgradeLayoutVersion}) -- see \`dmg pool upgrade\` for details.`);
   }
+  if (pool.shardUpgrade === 'needed') lines.push(`Pool upgrade needed -- run: dmg pool upgrade ${pool.label || pool.uuid}`);
+  if (pool.shardUpgrade === 'running') lines.push('Pool upgrade running -- diff, rollback and incremental backups work once it has ended.');
   lines.push(...healthLines(pool), ...(pool.health ? poolHealthLines(pool.health) : []));
   if (pool.queryParts.includes('space') && pool.tiers) lines.push(...spaceLines(pool, pool.tiers));
   return `${lines.join('\n')}\n`;
@@ -163,6 +167,7 @@ export function poolInfoJson(pool: PoolInfo): Record<string, unknown> {
     ...(pool.deadRanks ? { dead_ranks: [...pool.deadRanks] } : {}),
     pool_layout_ver: pool.layoutVersion,
     upgrade_layout_ver: pool.upgradeLayoutVersion,
+    ...(pool.shardUpgrade ? { shard_upgrade: pool.shardUpgrade } : {}),
     mem_file_bytes: pool.memFileBytes,
     md_on_ssd_active: pool.mdOnSsd,
     self_heal_policy: pool.selfHealPolicy,

@@ -83,7 +83,8 @@ function tierTitle(name: string): string {
 }
 
 function upgradeText(pool: PoolInfo): string {
-  if (pool.upgradeLayoutVersion === 0 || pool.upgradeLayoutVersion === pool.layoutVersion) return 'None';
+  if (pool.upgradeLayoutVersion === 0 || pool.upgradeLayoutVersion === pool.layoutVersion)
+    return { needed: 'Yes', running: 'Running', none: 'None' }[pool.shardUpgrade ?? 'none'];
   return `${pool.layoutVersion}->${pool.upgradeLayoutVersion}`;
 }
 

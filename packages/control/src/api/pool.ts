@@ -153,7 +153,7 @@ export async function poolQuery(
 }
 
 function poolInfoOf(response: PoolQueryResp, parts: readonly PoolQueryPart[]): PoolInfo {
-  const { rebuild } = response;
+  const { rebuild, shardUpgrade } = response;
   const ranks = (part: PoolQueryPart, text: string): RankSet | undefined => (parts.includes(part) ? RankSet.parse(text) : undefined);
   return {
     queryParts: parts,
@@ -185,6 +185,7 @@ function poolInfoOf(response: PoolQueryResp, parts: readonly PoolQueryPart[]): P
     deadRanks: ranks('dead_engines', response.deadRanks),
     layoutVersion: response.poolLayoutVer,
     upgradeLayoutVersion: response.upgradeLayoutVer,
+    ...((shardUpgrade === 'needed' || shardUpgrade === 'running') && { shardUpgrade }),
     memFileBytes: response.memFileBytes,
     mdOnSsd: response.mdOnSsdActive,
     selfHealPolicy: response.selfHealPolicy,

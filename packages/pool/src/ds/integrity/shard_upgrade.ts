@@ -8,6 +8,7 @@ import { POOL_TGT_UPGRADE } from '../../rpc.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolChildren } from '../shard/child.js';
 import type { PoolSystem } from '../system.js';
+import { SHARD_PROGRESS, serveUpgradeProgress, type UpgradeProgress } from './upgrade_progress.js';
 
 const UPGRADE_SHARD = 'pool.upgradeShard';
 /** Both are shorter than one attempt of the call to the pool's leader. */
@@ -37,6 +38,7 @@ export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }:
 export function serveShardUpgrade(system: PoolSystem): void {
   const { caller, xs } = system;
   const running = new Map<Uuid, Promise<unknown>>();
+  serveUpgradeProgress(system);
   caller.handle(POOL_TGT_UPGRADE, async ({ input: { pool } }) => {
     const upgrade = running.get(pool) ?? xs.onTargets(UPGRADE_SHARD, pool, system.targetsOf(pool));
     running.set(pool, upgrade);
@@ -56,9 +58,15 @@ export function startShardUpgrade(xs: TargetXstream, children: PoolChildren): vo
     if (layoutOf(uuid) < LayoutVersion.CHECKSUMS)
       log.info(`pool ${uuid}: the index of target ${xs.target} has no checksums; dmg pool upgrade adds them`);
   });
+  const rewriting = new Set<Uuid>();
+  xs.operation(SHARD_PROGRESS, (pool: Uuid): UpgradeProgress => {
+    const isUpgrading = rewriting.has(pool) || children.lookup(pool).vos.containersToBackfill().length > 0;
+    return { outdated: Number(!isUpgrading && layoutOf(pool) < LAYOUT_VERSION), upgrading: Number(isUpgrading) };
+  });
   xs.operation(UPGRADE_SHARD, async (pool: Uuid) => {
     if (layoutOf(pool) === LAYOUT_VERSION) return;
-    await children.rewrite(pool, ({ dir }, signal) => vosPoolUpgradeLayout(dir, signal));
+    rewriting.add(pool);
+    await children.rewrite(pool, ({ dir }, signal) => vosPoolUpgradeLayout(dir, signal)).finally(() => rewriting.delete(pool));
     log.info(`pool ${pool}: the shard of target ${xs.target} has layout ${LAYOUT_VERSION} now`);
   });
 }

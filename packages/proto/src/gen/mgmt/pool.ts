@@ -277,7 +277,11 @@ export interface PoolQueryResp {
     | PoolHealth
     | undefined;
   /** 1002 is taken by FailureDetail. */
-  transactions: PoolTransactions | undefined;
+  transactions:
+    | PoolTransactions
+    | undefined;
+  /** Not in DAOS: "needed", "running" or empty. Reported together with the space. */
+  shardUpgrade: string;
 }
 
 /** Not in DAOS: the transactions that targets have held undecided for more than 10 s. */
@@ -3487,6 +3491,7 @@ function createBasePoolQueryResp(): PoolQueryResp {
     sysSelfHealPolicy: "",
     health: undefined,
     transactions: undefined,
+    shardUpgrade: "",
   };
 }
 
@@ -3579,6 +3584,9 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     }
     if (message.transactions !== undefined) {
       PoolTransactions.encode(message.transactions, writer.uint32(8026).fork()).join();
+    }
+    if (message.shardUpgrade !== "") {
+      writer.uint32(8162).string(message.shardUpgrade);
     }
     return writer;
   },
@@ -3814,6 +3822,14 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
             message.transactions = PoolTransactions.decode(reader, reader.uint32());
             continue;
           }
+          case 1020: {
+            if (tag !== 8162) {
+              break;
+            }
+
+            message.shardUpgrade = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3865,6 +3881,7 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     message.transactions = (object.transactions !== undefined && object.transactions !== null)
       ? PoolTransactions.fromPartial(object.transactions)
       : undefined;
+    message.shardUpgrade = object.shardUpgrade ?? "";
     return message;
   },
 };
