@@ -52,6 +52,7 @@ import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, con
 import { beginRestoredGeneration, generationOf } from './snapshot/generation.js';
 import { interruptedRewrite, rewriteOf } from './snapshot/rewrite.js';
 import { RewriteGate } from './snapshot/rewrite_gate.js';
+import { RewriteStarts } from './snapshot/rewrite_starts.js';
 import { missedSnapshot } from './snapshot/schedule_plan.js';
 import { SnapshotScheduler } from './snapshot/scheduler.js';
 import { ToleranceReports, contExceedsTolerance, contTolerance, type ReportedTolerance } from './tolerance.js';
@@ -118,6 +119,7 @@ export class ContService implements PoolServiceExtension {
   readonly quotas = new ContQuotas(this);
   readonly scheduler = new SnapshotScheduler(this);
   readonly rewriteGate = new RewriteGate(this);
+  readonly rewriteStarts = new RewriteStarts(this);
   readonly undos = new ContUndos(this);
   private readonly recovery = new ContRecovery(this);
   private readonly tolerances = new ToleranceReports();
@@ -143,6 +145,7 @@ export class ContService implements PoolServiceExtension {
     this.quotas.start();
     this.scheduler.start();
     this.undos.start();
+    void this.rewriteStarts.endAbandoned();
   }
 
   ranksReturned(): void {

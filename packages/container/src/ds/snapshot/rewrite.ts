@@ -28,6 +28,16 @@ export interface Rewrite {
   readonly stable: Epoch;
 }
 
+interface BeginRequest {
+  readonly name: string;
+  readonly writers: number;
+}
+
+interface Begun {
+  readonly stable: Epoch;
+  readonly isResumed: boolean;
+}
+
 const CODEC = messageCodec({ owner: f.uuid, stable: f.u64 });
 
 /** One whose owner has died in step 1 has modified nothing, and does not count. */
@@ -62,11 +72,11 @@ export function checkNoRewrite(tx: RdbTx, container: Uuid): void {
 }
 
 /** Steps 1 and 2, or takes an interrupted rewrite over. `name` is that of the snapshot. Idempotent. DER_BUSY, DER_NO_PERM. */
-export async function contBeginRewrite(
-  service: ContService,
-  ref: HandleRef,
-  { name, writers }: { readonly name: string; readonly writers: number },
-): Promise<{ stable: Epoch; isResumed: boolean }> {
+export function contBeginRewrite(service: ContService, ref: HandleRef, request: BeginRequest): Promise<Begun> {
+  return service.rewriteStarts.serve(ref.container, () => begin(service, ref, request));
+}
+
+async function begin(service: ContService, ref: HandleRef, { name, writers }: BeginRequest): Promise<Begun> {
   const { pool, host } = service;
   const { container, handle: owner } = ref;
   const checkRight = (tx: RdbTx): void => {
@@ -101,7 +111,7 @@ export async function contBeginRewrite(
   } catch (error) {
     if (!isDaosError(error, 'ALREADY')) throw error;
     // Through the gate, so that the reply follows that attempt's notification of the targets.
-    return contBeginRewrite(service, ref, { name, writers });
+    return begin(service, ref, { name, writers });
   }
 }
 
