@@ -22,6 +22,8 @@ const OBSTACLES = {
 };
 const NO_SPACE = /DER_(NOSPACE|QUOTA_LIMIT)/;
 const OUTCOME_UNKNOWN = 'the last step has failed';
+/** Without a remedy: the service is still serving the command's first request. */
+const STILL_BEGINNING = 'is read-only during a rollback or restore';
 
 type Obstacle = keyof typeof OBSTACLES;
 
@@ -201,7 +203,8 @@ export class Owner {
       try {
         return void (await call());
       } catch (error) {
-        if (error instanceof InvariantError || !this.isExplained(fullTextOf(error))) throw error;
+        const text = fullTextOf(error);
+        if (error instanceof InvariantError || !(this.isExplained(text) || text.endsWith(STILL_BEGINNING))) throw error;
       }
     }
   }
