@@ -101,11 +101,17 @@ export class TestPool {
     return this.open();
   }
 
+  /** The data file goes last: its generation can rise meanwhile, and must not be behind the index. */
+  async copyTo(copy: string): Promise<void> {
+    await cp(this.dir, copy, { recursive: true, filter: (path) => path !== join(this.dir, 'data') });
+    await cp(this.dir, copy, { recursive: true, filter: (path) => path === this.dir || path === join(this.dir, 'data') });
+  }
+
   /** Goes on with what a crash at this moment would leave on the disk. Nothing may be under way. */
   async crash(damage?: (dir: string) => Promise<void>): Promise<PoolHandle> {
     const copy = `${this.dir}x`;
     await this.pool.settled();
-    await cp(this.dir, copy, { recursive: true });
+    await this.copyTo(copy);
     await damage?.(copy);
     await this.pool.close();
     await vosPoolDestroy(this.dir);

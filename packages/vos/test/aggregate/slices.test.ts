@@ -1,4 +1,4 @@
-import { cp, rm } from 'node:fs/promises';
+import { rm } from 'node:fs/promises';
 
 import { ChecksumType, iodChecksums, type Epoch } from '@daos/common';
 
@@ -114,7 +114,7 @@ describe('a crash', () => {
           await rig.test.pool.settled();
           const copy = `${rig.test.dir}-${copies.length}`;
           copies.push(copy);
-          await cp(rig.test.dir, copy, { recursive: true });
+          await rig.test.copyTo(copy);
           return 'slack' as const;
         },
       },
