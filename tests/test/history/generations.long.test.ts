@@ -1,0 +1,187 @@
+import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
+import { abortRewrite, beginRewrite, endRewrite } from '@daos/client/internal';
+import { dfsContCreate, dfsMount, type Dfs } from '@daos/dfs';
+import { Keyspace } from '@daos/dfs/keyspace';
+import { ROOT_ID, vfsMount, type Durability, type Entry } from '@daos/dfs/vfs';
+import { systemClock } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
+import { jest } from '@jest/globals';
+
+import { TempSystem } from '../../src/index.js';
+import { Site } from './site.js';
+
+const BUFFERED = { appends: false, isSync: false, isInPages: false };
+const TIMES = { attributesMs: 1000, nameMs: 1000, directoryNameMs: 1000, absentMs: 1000, keepsData: true, trustsNames: false };
+const nothing = () => Promise.resolve();
+const KERNEL = { expireName: nothing, invalidateAttributes: nothing, invalidatePages: nothing, prune: nothing };
+const BAD = Buffer.from('BAD');
+
+let site: Site, daos: Daos, reconnecting: Pool, container: Container, dfs: Dfs, label: string;
+let count = 0;
+
+const rollBack = () => site.done(`container rollback tank ${label} --snap good --force`);
+const stored = (name: string) => site.done(`filesystem cat daos://tank/${label}/${name}`);
+const outcome = async (call: () => unknown) => {
+  try {
+    await call();
+    return 'done';
+  } catch (error) {
+    return (error as { der?: string }).der ?? (error as { code: string }).code;
+  }
+};
+
+function mount(durability: Durability) {
+  const losses: string[] = [];
+  const onLoss = ({ call, path }: { call: string; path: string }) => void losses.push(`${call} ${path}`);
+  const mounted = vfsMount(dfs, { kernel: KERNEL, durability, usesLeases: true, times: TIMES, onLoss });
+  const { vfs } = mounted;
+  const open = async (name: string) => {
+    const { node } = (await vfs.lookup(ROOT_ID, Buffer.from(name))) as Entry;
+    return { node, ...(await vfs.open(node, { writes: true, fillsPages: false, isSync: false })) };
+  };
+  return { vfs, losses, open, [Symbol.asyncDispose]: async () => void (await mounted.close()) };
+}
+
+/** No timer commits these changes. */
+async function buffering(change: () => unknown): Promise<void> {
+  const timers = jest.spyOn(systemClock, 'setTimer').mockReturnValue({ cancel: () => undefined });
+  try {
+    await change();
+  } finally {
+    timers.mockRestore();
+  }
+}
+
+beforeAll(async () => {
+  site = await Site.of(await TempSystem.shared());
+  daos = await daosInit({ agentDir: site.temp.system.agentDir });
+  reconnecting = await daos.poolConnect('tank', { reconnect: true });
+});
+beforeEach(async () => {
+  label = `c${++count}`;
+  await dfsContCreate(site.pool, { label });
+  container = await reconnecting.contOpen(label, { mode: 'rw' });
+  dfs = await dfsMount(container, { posix: true });
+  for (const path of ['/a', '/b']) await dfs.writeFile(path, 'good');
+  await container.createSnapshot({ name: 'good' });
+});
+afterEach(() => dfs.umount().finally(() => container.close()));
+afterAll(() => daos.close().finally(() => site.close()));
+
+describe('after a rollback or an increment', () => {
+  it('a handle that stays open reads the result and modifies nothing', async () => {
+    await using kept = await site.pool.contOpen(label, { mode: 'rw' });
+    const kv = await kept.kv('table');
+    await site.using(label, async (owner) => {
+      await beginRewrite(owner, 'before', 'keep');
+      await owner.kvOpen(kv.oid).put('key', 'new');
+      await endRewrite(owner);
+      await owner.kvOpen(kv.oid).put('other', 'of the owner');
+    });
+    expect(await outcome(() => kv.put('key', 'old'))).toBe('NO_HDL');
+    expect(String(await kv.get('key'))).toBe('new');
+  });
+
+  it('a handle that reconnects is told once, resends nothing and leaves no handle behind', async () => {
+    const [kv, tx, listener] = [await container.kv('table'), await container.txOpen(), jest.fn()];
+    container.generation?.onChange(listener);
+    await kv.put('planned', 'old', { tx });
+    await rollBack();
+    expect([await outcome(() => kv.put('sent', 'old')), await outcome(() => tx.commit())]).toEqual(['STALE', 'STALE']);
+    await kv.put('key', 'new');
+    expect([await kv.get('planned'), await kv.get('sent')]).toEqual([undefined, undefined]);
+    expect(listener.mock.calls).toEqual([[{ isSystemRestored: false }]]);
+    expect((await container.counters()).handleCount).toBe(1);
+  });
+
+  it.each(['append', 'truncate'])('a file of a Dfs that was open refuses to %s', async (call) => {
+    const file = await dfs.open('/a', { access: 'rw' });
+    await rollBack();
+    expect(await outcome(() => (call === 'append' ? file.append(BAD) : file.truncate(1)))).toBe('ESTALE');
+    expect(await stored('a')).toBe('good');
+  });
+
+  it('a part of an upload fails, because its first bytes are gone', async () => {
+    const keyspace = await Keyspace.mount(container);
+    const upload = await keyspace.createUpload('key', { uid: 0, gid: 0, gids: [0] }, '');
+    await container.createSnapshot({ name: 'begun' });
+    async function* data() {
+      yield BAD;
+      await site.done(`container rollback tank ${label} --snap begun --force`);
+      await container.counters();
+      yield BAD;
+    }
+    expect(await outcome(() => keyspace.putPart(upload, { number: 1, size: 6, data: data(), note: () => '' }))).toBe('STALE');
+    expect(await keyspace.listParts(upload)).toEqual([]);
+    await keyspace.close();
+  });
+
+  it.each(['close', 'async'] as const)(
+    'a mount in mode %s reports its buffered write, and takes no more through that file',
+    async (mode) => {
+      await using mounted = mount(mode);
+      const { vfs, losses, open } = mounted;
+      const { node, file } = await open('a');
+      await buffering(() => vfs.write(file, BAD, 0n, BUFFERED));
+      await rollBack();
+      expect([await outcome(() => vfs.fsync(file)), losses]).toEqual(['EIO', ['write /a']]);
+      expect(await outcome(() => vfs.write(file, BAD, 0n, BUFFERED))).toBe('ESTALE');
+      expect(await outcome(() => vfs.write(file, BAD, 0n, { ...BUFFERED, isWriteBack: true }))).toBe('ESTALE');
+      expect(await outcome(() => vfs.setAttributes(node, { size: 0n }, file))).toBe('ESTALE');
+      await vfs.write((await open('a')).file, Buffer.from('!'), 4n, BUFFERED);
+      expect(await stored('a')).toBe('good!');
+    },
+  );
+
+  it('a mount drops its buffered removals, and reports that for the directory', async () => {
+    await using mounted = mount('async');
+    const { vfs, losses, open } = mounted;
+    await buffering(() => vfs.remove(ROOT_ID, Buffer.from('b'), false));
+    await rollBack();
+    expect([await outcome(() => vfs.syncDirectory(ROOT_ID)), losses]).toEqual(['EIO', ['unlink /b']]);
+    expect([await stored('b'), await outcome(() => open('b'))]).toEqual(['good', 'done']);
+  });
+
+  it('a mount frees only the unlinked open files that have not come back', async () => {
+    await dfs.writeFile('/new', 'data');
+    await using mounted = mount('close');
+    const { vfs, open } = mounted;
+    const files = [await open('a'), await open('new')];
+    for (const name of ['a', 'new']) await vfs.remove(ROOT_ID, Buffer.from(name), false);
+    await rollBack();
+    expect(await Promise.all(files.map(async ({ node }) => (await vfs.getAttributes(node)).isRemoved))).toEqual([false, true]);
+    for (const { file } of files) await vfs.release(file);
+    expect([await stored('a'), (await dfs.fs.orphans.list().next()).done]).toEqual(['good', true]);
+  });
+});
+
+it('the last close frees no file whose orphan record is gone', async () => {
+  await using mounted = mount('close');
+  const { vfs, open } = mounted;
+  const [{ file }, { array, oid }] = [await open('a'), await dfs.open('/a')];
+  await vfs.remove(ROOT_ID, Buffer.from('a'), false);
+  await dfs.fs.orphans.dropRecords(oid);
+  await vfs.release(file);
+  expect(await array.getSize()).toBe(4n);
+});
+
+it('an aborted rollback costs neither handles, buffered writes, dirty pages nor the space of closed files', async () => {
+  await dfs.writeFile('/new', 'data');
+  await using plain = await site.pool.contOpen(label, { mode: 'rw' });
+  await using mounted = mount('close');
+  const { vfs, losses, open } = mounted;
+  const [a, b, removed] = [await open('a'), await open('b'), await open('new')];
+  await vfs.remove(ROOT_ID, Buffer.from('new'), false);
+  await buffering(() => vfs.write(a.file, Buffer.from('f'), 0n, BUFFERED));
+  await site.using(label, async (owner) => {
+    const { stable } = await beginRewrite(owner, 'before', 'evict');
+    const writingBack = vfs.write(b.file, Buffer.from('w'), 0n, { ...BUFFERED, isWriteBack: true });
+    await vfs.release(removed.file);
+    await abortRewrite(owner, stable);
+    await writingBack;
+  });
+  for (const { file } of [a, b]) await vfs.fsync(file);
+  await plain.kv('table');
+  expect([await stored('a'), await stored('b'), losses]).toEqual(['food', 'wood', []]);
+  await until(async () => (await dfs.fs.orphans.list().next()).done === true, 100);
+});
