@@ -1,9 +1,11 @@
 // For the packages of this project only: not part of the public API.
+export { LAST_BACKUP_HOLD } from '@daos/container/dc';
 export type { ChangedObject } from '@daos/object/dc';
 export { ARRAY_AKEY } from './array/array_cells.js';
 export {
   abortRewrite,
   beginRewrite,
+  changeHold,
   checkChangeLog,
   endRewrite,
   isArrayAkey,

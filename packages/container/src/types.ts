@@ -46,7 +46,19 @@ export const ContStatusFlag = {
 export interface ContSnapshot {
   readonly epoch: Epoch;
   readonly name: string | undefined;
+  /** The names of its holds; absent without any. */
+  readonly holds?: readonly string[] | undefined;
 }
+
+/** Puts a hold on some snapshots and takes it off others, atomically. */
+export interface HoldChange {
+  readonly name: string;
+  readonly add: readonly Epoch[];
+  readonly release: readonly Epoch[];
+}
+
+/** A backup sets this hold unasked. It binds only the schedule, since scripts that do not know it destroy their snapshots themselves. */
+export const LAST_BACKUP_HOLD = 'last-backup';
 
 /** With its terminator, a name fits into DAOS_SNAPSHOT_MAX_LEN. */
 export const SNAPSHOT_NAME_BYTES_MAX = 127;

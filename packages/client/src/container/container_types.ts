@@ -50,6 +50,8 @@ export interface ContainerUsage {
 export interface Snapshot {
   readonly epoch: Epoch;
   readonly name: string | undefined;
+  /** The names of the holds that keep it from being destroyed; absent without any. */
+  readonly holds?: readonly string[] | undefined;
 }
 
 /** A property as libdaos has it: `name` as the CLI prints it (`label`, `rd_fac`, `cksum`, ...). */

@@ -1,6 +1,13 @@
 // What rollbacks, diffs and incremental backups need beyond the interface `Container`.
 import { DaosError, type Epoch, type ObjectId } from '@daos/common';
-import { dcContAbortRewrite, dcContBeginRewrite, dcContEndRewrite, type DcCont } from '@daos/container/dc';
+import {
+  dcContAbortRewrite,
+  dcContBeginRewrite,
+  dcContChangeHold,
+  dcContEndRewrite,
+  type DcCont,
+  type HoldChange,
+} from '@daos/container/dc';
 import { assert } from '@daos/gurt';
 import {
   dcObjLife,
@@ -94,6 +101,11 @@ export async function abortRewrite(
     throw new DaosError('INPROGRESS', `the servers complete the undo once all targets respond or are excluded: ${status.failure}`);
   }
   return first.stable > 0n ? first.stable : undefined;
+}
+
+/** DER_NOTSUPPORTED with servers before 0.7.0. */
+export function changeHold(container: Container, change: HoldChange): Promise<void> {
+  return dcContChangeHold(dcOf(container), change);
 }
 
 function dcOf(container: Container): DcCont {

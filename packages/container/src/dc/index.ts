@@ -8,6 +8,7 @@ export {
   dcContAllocOids,
   dcContAbortRewrite,
   dcContBeginRewrite,
+  dcContChangeHold,
   dcContCreateSnapshot,
   dcContDeleteAcl,
   dcContDestroySnapshot,
@@ -20,3 +21,4 @@ export {
   dcContUpdateAcl,
   dcContUsage,
 } from './metadata.js';
+export { LAST_BACKUP_HOLD, type HoldChange } from '../types.js';

@@ -21,7 +21,8 @@ import {
   CONT_SPACE_QUERY,
   CONT_USAGE_QUERY,
 } from '../rpc.js';
-import { OtherWriters, type ContInfo, type ContSnapshot, type ContUsage, type UndoStatus } from '../types.js';
+import { CONT_SNAP_HOLD, CONT_SNAP_LIST_HELD } from '../hold_rpc.js';
+import { OtherWriters, type ContInfo, type ContSnapshot, type ContUsage, type HoldChange, type UndoStatus } from '../types.js';
 import type { DcCont } from './container.js';
 import { contCall } from './reconnect.js';
 import { NO_TOTALS, orEarlier } from '../fallback.js';
@@ -77,14 +78,22 @@ export async function dcContCreateSnapshot(
   return (await contCall(cont, CONT_SNAP_CREATE_NAMED, { name }, options).catch(needsUpgrade('names of snapshots'))).epoch;
 }
 
-/** All snapshots with their names, ascending by epoch. */
+/** All snapshots with their names and holds, ascending by epoch. */
 export async function dcContListNamedSnapshots(cont: DcCont, options: DcOptions = {}): Promise<ContSnapshot[]> {
   try {
-    return (await contCall(cont, CONT_SNAP_LIST_NAMED, {}, options)).snapshots.map(({ epoch, name }) => ({ epoch, name }));
+    const { snapshots } = await orEarlier(contCall(cont, CONT_SNAP_LIST_HELD, {}, options), () =>
+      contCall(cont, CONT_SNAP_LIST_NAMED, {}, options),
+    );
+    return snapshots.map(({ epoch, name, holds }) => ({ epoch, name, ...(holds && { holds }) }));
   } catch (error) {
     if (!isDaosError(error, 'UNREG')) throw error;
     return (await dcContListSnapshots(cont, options)).map((epoch) => ({ epoch, name: undefined }));
   }
+}
+
+/** See CONT_SNAP_HOLD. */
+export async function dcContChangeHold(cont: DcCont, change: HoldChange): Promise<void> {
+  await contCall(cont, CONT_SNAP_HOLD, change, {}).catch(needsUpgrade('holds of snapshots'));
 }
 
 /** See CONT_USAGE_QUERY. DER_NOTSUPPORTED while a server runs an earlier release. */

@@ -35,6 +35,7 @@ import {
   CONT_USAGE_QUERY,
   POOL_FILTER_CONT,
 } from '../rpc.js';
+import { CONT_SNAP_HOLD, CONT_SNAP_LIST_HELD } from '../hold_rpc.js';
 import type { ContInfo } from '../types.js';
 import type { ContService } from './cont_service.js';
 import { contCreate } from './ops/create.js';
@@ -53,7 +54,14 @@ import {
   contUpdateAcl,
   contUsage,
 } from './ops/metadata.js';
-import { contAggregate, contCreateSnapshot, contDestroySnapshot, contListNamedSnapshots, contListSnapshots } from './ops/snapshots.js';
+import {
+  contAggregate,
+  contChangeHold,
+  contCreateSnapshot,
+  contDestroySnapshot,
+  contListNamedSnapshots,
+  contListSnapshots,
+} from './ops/snapshots.js';
 import type { HandleRef } from './ops/open_handle.js';
 import { contClose, contOpen, type OpenParams } from './ops/open.js';
 import { contBeginRewrite, contEndRewrite } from './snapshot/rewrite.js';
@@ -212,6 +220,13 @@ function serveSnapshots(system: PoolSystem, of: FindContService): void {
   });
   servePoolRpc(system, CONT_SNAP_LIST_NAMED, async (context) => {
     return { body: { snapshots: await contListNamedSnapshots(of(context), ref(context)) } };
+  });
+  servePoolRpc(system, CONT_SNAP_LIST_HELD, async (context) => {
+    return { body: { snapshots: await contListNamedSnapshots(of(context), ref(context)) } };
+  });
+  servePoolRpc(system, CONT_SNAP_HOLD, async (context) => {
+    await contChangeHold(of(context), context.request, ref(context), context.body);
+    return { body: {} };
   });
   servePoolRpc(system, CONT_SNAP_CREATE_NAMED, async (context) => {
     return { body: { epoch: await contCreateSnapshot(of(context), context.request, ref(context), context.body.name) } };

@@ -43,6 +43,8 @@ export const ContKey = {
   /** See `saveAttributes` and `MissedUndo`. */
   UNDO_ATTRS: rdbStringKey('undo_attrs_v1'),
   UNDO_MISSED: rdbStringKey('undo_missed_v1'),
+  /** Those of all snapshots: see `holdsOf`. */
+  HOLDS: rdbStringKey('holds_v1'),
   /** HLC value of the last change of `snap_schedule`. */
   SCHEDULE_SET: rdbStringKey('snap_schedule_set'),
 } as const;

@@ -6,7 +6,7 @@ import { rdbStringKey } from '@daos/rdb';
 import { contPath, contSnapshotsPath } from '../../src/ds/layout.js';
 import { contSetProps } from '../../src/ds/ops/metadata.js';
 import type { HandleRef } from '../../src/ds/ops/open_handle.js';
-import { contCreateSnapshot, contListNamedSnapshots } from '../../src/ds/ops/snapshots.js';
+import { contChangeHold, contCreateSnapshot, contDestroySnapshot, contListNamedSnapshots } from '../../src/ds/ops/snapshots.js';
 import { contBeginRewrite, contEndRewrite, rewriteOf } from '../../src/ds/snapshot/rewrite.js';
 import { OtherWriters } from '../../src/types.js';
 import { ALICE, ContFixture } from '../service_fixture.js';
@@ -49,6 +49,26 @@ describe('a snapshot schedule', () => {
     await set('off');
     await runAt('20T00:00');
     expect(await names()).toEqual(kept);
+  });
+
+  it('spares a snapshot until its last hold is released, as does a destroy', async () => {
+    await set('hourly=1');
+    await runAt('06T21:31');
+    const { epoch } = (await contListNamedSnapshots(fixture.service, under))[0]!;
+    const hold = (name: string, add: bigint[], release: bigint[] = []) =>
+      contChangeHold(fixture.service, fixture.op(), under, { name, add, release });
+    for (const name of ['a', 'a', 'last-backup']) await hold(name, [epoch]);
+    await expect(hold('a,b', [epoch])).rejects.toMatchObject({ der: 'INVAL' });
+    await expect(hold('a', [epoch + 1n])).rejects.toMatchObject({ der: 'NONEXIST' });
+    await expect(contDestroySnapshot(fixture.service, fixture.op(), under, epoch)).rejects.toThrow('has the hold "a"');
+    await hold('a', [], [epoch]);
+    const stored = await fixture.poolService.read((tx) => Buffer.from(tx.lookup(contPath(under.container), rdbStringKey('holds_v1'))!));
+    expect(stored.toString('hex')).toBe(`919192cf${epoch.toString(16).padStart(16, '0')}ab6c6173742d6261636b7570`);
+    for (const time of ['06T22:01', '06T23:01']) await runAt(time);
+    expect(await names()).toEqual(['hourly.2030-01-06_2100', 'hourly.2030-01-06_2300']);
+    await hold('last-backup', [], [epoch]);
+    await runAt('06T23:02');
+    expect(await names()).toEqual(['hourly.2030-01-06_2300']);
   });
 
   it('is continued by the next leader, which reports the hour that had none', async () => {

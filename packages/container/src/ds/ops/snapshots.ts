@@ -2,9 +2,10 @@ import { DaosError, EPOCH_MAX, type Epoch } from '@daos/common';
 import type { OpId } from '@daos/pool/ds';
 import { rdbIntegerOf, type RdbTx } from '@daos/rdb';
 
-import type { ContSnapshot } from '../../types.js';
+import type { ContSnapshot, HoldChange } from '../../types.js';
 import type { ContService } from '../cont_service.js';
 import { contSnapshotsPath } from '../layout.js';
+import { changeHold, checkNotHeld } from '../snapshot/holds.js';
 import { checkNoRewrite, rewriteOf } from '../snapshot/rewrite.js';
 import { removeSnapshot, storedSnapshots, takeSnapshot } from '../snapshot/store.js';
 import { change, checkWrites, openHandle, readData, type HandleRef } from './open_handle.js';
@@ -26,7 +27,7 @@ export function contListSnapshots(service: ContService, ref: HandleRef): Promise
 /** Ascending by epoch. */
 export function contListNamedSnapshots(service: ContService, ref: HandleRef): Promise<ContSnapshot[]> {
   return readData(service, ref, 'list snapshots of', (tx) =>
-    storedSnapshots(tx, ref.container).map(({ epoch, name }) => ({ epoch, name })),
+    storedSnapshots(tx, ref.container).map(({ epoch, name, holds }) => ({ epoch, name, ...(holds && { holds }) })),
   );
 }
 
@@ -34,12 +35,22 @@ export function snapshotsOf(tx: RdbTx, { container }: Pick<HandleRef, 'container
   return [...tx.iterate(contSnapshotsPath(container))].map(({ key }) => rdbIntegerOf(key));
 }
 
-/** DER_NONEXIST when there is no snapshot at this epoch. */
+/** See `changeHold`. */
+export async function contChangeHold(service: ContService, op: OpId, ref: HandleRef, wanted: HoldChange): Promise<void> {
+  await change(service, op, ref, (tx, handle) => {
+    checkWrites(handle, 'hold snapshots of', ref);
+    changeHold(tx, ref.container, wanted);
+  });
+  service.scheduler.recheck();
+}
+
+/** DER_NONEXIST when there is no snapshot at this epoch, DER_BUSY when it is held. */
 export async function contDestroySnapshot(service: ContService, op: OpId, ref: HandleRef, epoch: Epoch): Promise<void> {
   const { container } = ref;
   await change(service, op, ref, (tx, handle) => {
     checkWrites(handle, 'destroy snapshots of', ref);
     if (rewriteOf(tx, container)?.stable === epoch) checkNoRewrite(tx, container);
+    checkNotHeld(tx, container, epoch);
     removeSnapshot(service, tx, container, epoch);
   });
   await service.host.snapshotDeleted(service.ranks(), service.pool.uuid, container);

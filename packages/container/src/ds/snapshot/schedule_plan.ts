@@ -35,9 +35,12 @@ export function dueSnapshots(state: ScheduleState): { period: SnapshotPeriod; na
     });
 }
 
-/** The schedule's own snapshots beyond its counts. A period that is turned off keeps those that it has. */
+/** The schedule's own snapshots beyond its counts, unless they are held. A period that is turned off keeps those that it has. */
 export function surplusSnapshots(state: ScheduleState): Epoch[] {
-  return activePeriods(state).flatMap((period) => ownOf(state, period).slice(0, -scheduledCount(state.schedule, period)));
+  const held = new Set(state.snapshots.flatMap(({ epoch, holds }) => (holds ? epoch : [])));
+  return activePeriods(state)
+    .flatMap((period) => ownOf(state, period).slice(0, -scheduledCount(state.schedule, period)))
+    .filter((epoch) => !held.has(epoch));
 }
 
 /** The name of a snapshot that is overdue, or else of one whose slot has just passed without it. */

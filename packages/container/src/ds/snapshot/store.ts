@@ -6,6 +6,7 @@ import { rdbIntegerKey, rdbIntegerOf, type RdbTx } from '@daos/rdb';
 import { SNAPSHOT_NAME_BYTES_MAX, type ContSnapshot } from '../../types.js';
 import type { ContService } from '../cont_service.js';
 import { ContKey, contPath, contSnapshotsPath } from '../layout.js';
+import { holdsOf } from './holds.js';
 
 /** The value of a snapshot's key is one of these bytes, followed by the name in UTF-8. Earlier releases skip the byte. */
 const Origin = { user: 1, hourly: 2, daily: 3, weekly: 4 } as const;
@@ -15,7 +16,7 @@ export interface StoredSnapshot extends ContSnapshot {
   readonly period?: SnapshotPeriod | undefined;
 }
 
-export interface NewSnapshot extends Omit<StoredSnapshot, 'epoch'> {
+export interface NewSnapshot extends Omit<StoredSnapshot, 'epoch' | 'holds'> {
   /** The request that a resend must not repeat. */
   readonly op?: OpId;
   /** Throws if the snapshot must not be taken. It runs before the targets are asked, and again in the commit. */
@@ -64,9 +65,11 @@ export function takeSnapshot(service: ContService, container: Uuid, wanted: NewS
 
 /** Ascending by epoch. */
 export function storedSnapshots(tx: RdbTx, container: Uuid): StoredSnapshot[] {
+  const holds = holdsOf(tx, container);
   return [...tx.iterate(contSnapshotsPath(container))].map(({ key, value }) => ({
     epoch: rdbIntegerOf(key),
     name: value.length > 1 ? Buffer.from(value.subarray(1)).toString() : undefined,
+    holds: holds.get(rdbIntegerOf(key)),
     period: SNAPSHOT_PERIODS.find((period) => Origin[period] === value[0]),
   }));
 }
