@@ -2,9 +2,11 @@
 export { ArchivedTree, type ArchivedEntry, type ArchivedExtent } from './archived_tree.js';
 export { exportContainer } from './export/export_container.js';
 export { archiveWriter, readArchive, type ArchiveSink } from './format/format.js';
+export { backupName, moveHold, scheduledBases } from './holds.js';
 export { importContainer, type Imported } from './import/import_container.js';
 export type { ImportOptions } from './import/importer.js';
 export { MoreRedundancy, type Uncarried } from './import/more_redundancy.js';
 export { incompleteLabel } from './import/new_container.js';
-export { rollbackContainer } from './import/rewrite.js';
+export { dropSnapshot, rollbackContainer } from './import/rewrite.js';
+export { commonSnapshot, idInName, snapshotId } from './lineage.js';
 export type { ArchiveRecord, ChainLink, ContainerRecord, EndRecord, Progress, RecordSink, Totals } from './records.js';

@@ -186,12 +186,15 @@ describe('an archive', () => {
     expect((await write(records)).equals(archive)).toBe(true);
   });
 
-  it.each(['version2', 'version2_increment'])('%s is still read, and written the same way', async (name) => {
-    const archive = readFileSync(new URL(`../../test/frozen/${name}.daosarc`, import.meta.url));
-    const { records } = await read(archive);
-    expect(records[0]).toMatchObject({ label: 'frozen', chain: { isKept: true } });
-    expect((await write(records)).equals(archive)).toBe(true);
-  });
+  it.each(['version2', 'version2_increment', 'version3', 'version3_increment'])(
+    '%s is still read, and written the same way',
+    async (name) => {
+      const archive = readFileSync(new URL(`../../test/frozen/${name}.daosarc`, import.meta.url));
+      const { records } = await read(archive);
+      expect(records[0]).toMatchObject({ label: 'frozen', chain: { isKept: true } });
+      expect((await write(records)).equals(archive)).toBe(true);
+    },
+  );
 });
 
 it('a byte budget admits callers in order, and one that exceeds it alone', async () => {

@@ -111,6 +111,7 @@ describe("the README's list of unsupported commands", () => {
       [/^container (list|verify)-backup$/, `--file ${join(temp.work, 'archive')}`],
       [/^container clone$/, '--src daos://tank/home --dst daos://tank/cloned'],
       [/^container (destroy-snap|rollback)$/, 'tank home --epc 1'],
+      [/^container (hold|release)-snap$/, 'tank home --epc 1 --hold name'],
       [/^container set-attr$/, 'tank home key:value'],
       [/^container (get|del)-attr$/, 'tank home key'],
       [/^container set-prop$/, 'tank home label:home'],

@@ -168,6 +168,19 @@ describe('through S3', () => {
     expect([moved > before, unmoved]).toEqual([true, before]);
   });
 
+  it('an original that follows its standby applies no lifecycle rules until they are reinstated', async () => {
+    await outcome('PUT ?lifecycle', { body: rulesXml('tmp/') });
+    const [copy, file] = [`${Bucket}-copy`, join(temp.work, 'step')];
+    await daos('container', 'backup', 'tank', Bucket, '--hold', 'pair', '--file', file);
+    await daos('container', 'restore', 'tank', copy, '--file', file);
+    await daos('container', 'backup', 'tank', copy, '--hold', 'pair', '--since', 'pair', '--force', '--file', file);
+    await daos('container', 'restore', 'tank', Bucket, '--file', file);
+    expect(await daos('s3', 'reinstate', 'tank', Bucket, '--dry-run')).toContain('Would reinstate the lifecycle rules');
+    await until(async () => (await outcome('GET ?lifecycle')) === '404 NoSuchLifecycleConfiguration', 100);
+    await daos('s3', 'reinstate', 'tank', Bucket);
+    await until(async () => (await outcome('GET ?lifecycle')) === '200', 100);
+  });
+
   it('a restore reports what is in force, and one command reinstates the rest in another pool', async () => {
     await outcome('PUT k', acl('public-read'));
     await outcome('PUT shared', { body: 'x' });

@@ -8,6 +8,7 @@ const ATTR: CliOption = { flags: '-a, --attr <name>', description: 'one attribut
 const PROPERTIES: CliOption = { flags: '--properties <list>', description: 'properties (deprecated)', hidden: true };
 
 const EPOCH: CliOption = { flags: '-e, --epc <epoch>', description: 'epoch of a snapshot', parse: epoch, typeName: 'main.EpochFlag' };
+const HOLD: CliOption = { flags: '--hold <name>', description: 'name of the hold', required: true };
 const SNAPSHOT: CliOption = { flags: '-s, --snap <name>', description: 'name of the snapshot' };
 const ACL_FILE: CliOption = { flags: '-f, --acl-file <file>', description: 'file with ACL entries' };
 
@@ -144,6 +145,13 @@ export const CONTAINER_GROUP: CliGroup = {
       run: async (context) => (await import('./properties.js')).runGet(context),
     },
     {
+      name: 'hold-snap',
+      description: 'keep a snapshot from being destroyed',
+      options: [PATH_OPTION, EPOCH, SNAPSHOT, HOLD],
+      args: CONTAINER_ARGUMENTS,
+      run: async (context) => (await import('./holds.js')).runHold(context),
+    },
+    {
       name: 'link',
       description: 'create a directory or file that links to a container',
       options: [{ flags: '-p, --path <path>', description: 'path of the new link, in a mount or on a local file system' }],
@@ -179,7 +187,7 @@ export const CONTAINER_GROUP: CliGroup = {
       name: 'list-snap',
       aliases: ['list-snaps'],
       description: 'list snapshots',
-      options: [PATH_OPTION],
+      options: [PATH_OPTION, { flags: '--ids', description: 'print only their IDs, for "backup --since-common"' }],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./snapshots.js')).runList(context),
     },
@@ -197,6 +205,13 @@ export const CONTAINER_GROUP: CliGroup = {
       options: [PATH_OPTION],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./query.js')).run(context),
+    },
+    {
+      name: 'release-snap',
+      description: 'remove a hold from one snapshot, or from all',
+      options: [PATH_OPTION, EPOCH, SNAPSHOT, HOLD],
+      args: CONTAINER_ARGUMENTS,
+      run: async (context) => (await import('./holds.js')).runRelease(context),
     },
     RESTORE,
     {

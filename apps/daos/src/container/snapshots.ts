@@ -26,8 +26,20 @@ export async function runList(context: VerbContext): Promise<VerbResult> {
     const snapshots = await container
       .snapshots({ signal: context.signal })
       .catch(failAs(`failed to list snapshots of container ${target.name}`));
-    const rows = snapshots.map(({ epoch, name = '' }) => ({ Timestamp: timestamp(epoch), Epoch: hex(epoch), Name: name }));
-    context.io.print(rows.length === 0 ? 'No snapshots.\n' : formatTable(['Timestamp', 'Epoch', 'Name'], rows));
+    if (context.options.ids === true) {
+      const { snapshotId } = await import('@daos/archive/internal');
+      const ids = snapshots.map((snapshot) => snapshotId(container.uuid, snapshot));
+      context.io.print(ids.map((id) => `${id}\n`).join(''));
+      return { json: ids };
+    }
+    const rows = snapshots.map(({ epoch, name = '', holds = [] }) => ({
+      Timestamp: timestamp(epoch),
+      Epoch: hex(epoch),
+      Name: name,
+      Holds: holds.join(','),
+    }));
+    const columns = ['Timestamp', 'Epoch', 'Name', ...(snapshots.some(({ holds }) => holds) ? ['Holds'] : [])];
+    context.io.print(rows.length === 0 ? 'No snapshots.\n' : formatTable(columns, rows));
     return { json: snapshots.map(snapshotJson) };
   });
 }
@@ -49,8 +61,8 @@ export async function runDestroy(context: VerbContext): Promise<VerbResult> {
   return undefined;
 }
 
-function snapshotJson({ epoch, name }: Snapshot): Record<string, unknown> {
-  return { ...(name !== undefined && { name }), epoch, timestamp: timestamp(epoch) };
+function snapshotJson({ epoch, name, holds }: Snapshot): Record<string, unknown> {
+  return { ...(name !== undefined && { name }), epoch, timestamp: timestamp(epoch), ...(holds && { holds }) };
 }
 
 function hex(epoch: Epoch): string {

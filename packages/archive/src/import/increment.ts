@@ -6,6 +6,7 @@ import { ClientState, TreeView } from '@daos/dfs/internal';
 import { assert } from '@daos/gurt';
 
 import type { FailureScope } from '../failure_scope.js';
+import { holdRestored } from '../holds.js';
 import { NEEDS_ORPHANS, baseIds, commonSnapshot, isRestored, lacksOrphans, resultIds, resultName } from '../lineage.js';
 import type { AttributeRecord, ContainerRecord, ObjectRecord } from '../records.js';
 import { refusal } from '../refusal.js';
@@ -19,6 +20,7 @@ import { Rewrite, dropSnapshot } from './rewrite.js';
 
 /** The one before the last stays for the clients that are reading it. */
 const RESTORED_SNAPSHOTS_KEPT = 2;
+const S3_LIFECYCLE = 's3.lifecycle';
 
 /**
  * Applies the changes between two snapshots of an original to a copy, as one `Rewrite`. In a failback, the standby is the original.
@@ -85,8 +87,10 @@ export class Increment implements Importer {
     await this.quotas?.commit();
     if (this.wasModified) notice(`the modifications that were rolled back are in snapshot 0x${stable.toString(16)}`);
     else await dropSnapshot(container, stable, notice);
-    for (const { epoch } of (await restoredSnapshots(container)).slice(0, -RESTORED_SNAPSHOTS_KEPT))
-      await dropSnapshot(container, epoch, notice);
+    await holdRestored(container, original, { result: snapshot, base }, notice);
+    for (const { epoch, holds } of (await container.snapshots()).filter(isRestored).slice(0, -RESTORED_SNAPSHOTS_KEPT)) {
+      if (!holds) await dropSnapshot(container, epoch, notice);
+    }
     await this.compareAcl(container);
     return { uuid: container.uuid, label: container.label, snapshot };
   }
@@ -121,12 +125,15 @@ export class Increment implements Importer {
     if (base && lacksOrphans(base) && !original.chain?.lineage) throw refusal('MISMATCH', NEEDS_ORPHANS);
     if (base && (base.epoch >= (last?.epoch ?? 0n) || this.options.force)) return base;
     const state = last
-      ? `is at ${last.name}; restore the increments in their order, or write one with --since-common`
+      ? `is at ${last.name}; restore the increments in their order, or ${base ? 'return to that base with --force' : 'write one with --since-common'}`
       : 'has no such snapshot; write the increment with --since-common, or begin with: daos container backup --hold';
     throw refusal('MISMATCH', `wrong base: the archive follows ${baseIds(original)[0]}, but container ${name} ${state}`);
   }
 
   private async replaceAttributes(container: Container): Promise<void> {
+    const lifecycle = this.attributes.get(S3_LIFECYCLE);
+    // In a failback, the rules return to the container for which they were sealed. It is a standby now, and must not expire objects.
+    if (lifecycle) this.attributes.set(S3_LIFECYCLE, (await import('@daos/s3/internal')).suspendedIn(container.uuid, lifecycle));
     const quotas = quotasText(this.original.props);
     if (quotas !== undefined) this.attributes.set(ORIGINAL_QUOTAS, Buffer.from(quotas));
     for (const name of await container.listAttrs()) if (!this.attributes.has(name)) await container.delAttrs([name]);
@@ -140,10 +147,6 @@ export class Increment implements Importer {
     if (!own || !acl || isDeepStrictEqual(own.entries, acl)) return;
     this.options.notice(`the ACL of container ${nameOf(container)} was not changed; that of the original is ${String(acl)}`);
   }
-}
-
-async function restoredSnapshots(container: Container): Promise<Snapshot[]> {
-  return (await container.snapshots()).filter(isRestored);
 }
 
 function nameOf({ label, uuid }: Container): string {

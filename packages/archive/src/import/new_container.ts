@@ -5,6 +5,7 @@ import { assert } from '@daos/gurt';
 import { KEYS_CONTAINER } from '@daos/s3/keys';
 
 import type { FailureScope } from '../failure_scope.js';
+import { holdRestored } from '../holds.js';
 import { resultName } from '../lineage.js';
 import { superblockOf, type AttributeRecord, type ContainerRecord, type ObjectRecord } from '../records.js';
 import { advanceAllocator } from './allocator.js';
@@ -34,7 +35,7 @@ interface Draft {
  * Creates a container from the records of a whole one.
  *
  * 1. The container is created under a temporary label, for its creator only, and is opened exclusively.
- * 2. It is filled. Objects keep their IDs, and the ID allocator continues where that of the original stood.
+ * 2. It is filled. Objects keep their IDs, and the ID allocator continues beyond that of the original.
  * 3. One atomic change gives it its label, root objects, ACL and owner.
  *
  * After a failure or an abort before step 3, the container is destroyed.
@@ -116,6 +117,7 @@ export class NewContainer implements Importer {
     await advanceAllocator(container, original.props);
     if (quotas !== undefined) await container.setAttrs({ [ORIGINAL_QUOTAS]: quotas });
     await container.createSnapshot({ name });
+    await holdRestored(container, original, { result: name }, this.options.notice);
     return name;
   }
 }

@@ -10,6 +10,8 @@ export interface Grant {
   readonly seal: string;
   /** The container of its subject, by which it can be verified in a copy. Grants from before 0.5.0 lack it. */
   readonly container?: string | undefined;
+  /** It is not in force even in that container, until it is issued again. */
+  readonly isSuspended?: boolean;
 }
 
 /** What is granted: the UUID of the container, and texts that identify the setting. */
@@ -30,7 +32,7 @@ export class Grants {
 
   /** The user as they are now; undefined when the grant was not issued for this subject, or their account was deleted. */
   async grantorOf(grant: Grant, subject: Subject): Promise<Identity | undefined> {
-    return (await this.isSealed(grant, subject)) ? this.authenticator.current(grant.by) : undefined;
+    return !grant.isSuspended && (await this.isSealed(grant, subject)) ? this.authenticator.current(grant.by) : undefined;
   }
 
   async isSealed({ by, seal }: Grant, subject: Subject): Promise<boolean> {

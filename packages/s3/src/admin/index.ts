@@ -1,5 +1,6 @@
 // For the programs of this project only: not part of the public API.
 export { checkBucketName } from '../buckets/buckets.js';
+export { suspendedIn } from '../buckets/settings.js';
 export { checkOrigin } from '../operations/cors.js';
 export { Administration } from './administration.js';
 export { parseRulesFile, previewExpiry, type PreviewedKey } from './preview.js';

@@ -106,7 +106,7 @@ class Reinstatement {
     subject: Subject,
     issue: (by: Identity) => Promise<void>,
   ): Promise<void> {
-    if (await this.admin.grants.isSealed(grant, subject)) return;
+    if (!grant.isSuspended && (await this.admin.grants.isSealed(grant, subject))) return;
     const by = await this.authorOf(grant, subject);
     if (typeof by !== 'string' && !this.options.dryRun) await issue(by);
     this.options.report({ bucket: this.label, ...item, ...(typeof by === 'string' ? { obstacle: by } : { user: by.user }) });
@@ -116,6 +116,7 @@ class Reinstatement {
   private async authorOf(grant: Grant, [own, ...setting]: Subject): Promise<Identity | string> {
     const original = grant.container ?? own;
     if (original !== own && this.living.has(original)) return 'its original still exists: name the bucket to reinstate a copy';
+    if (grant.isSuspended && this.options.label === undefined) return 'it may be a standby: name the bucket to reinstate it';
     for (const issuer of this.issuers) {
       if (!(await issuer.isSealed(grant, [original, ...setting]))) continue;
       return (await issuer.authenticator.current(grant.by)) ?? this.owner ?? `the account of ${grant.by.user} is gone; see --force`;

@@ -68,6 +68,13 @@ export function decodeEnvelope(bytes: Buffer | undefined): Envelope | undefined 
   return envelope?.version === VERSION && isGrant(envelope.grant) ? envelope : undefined;
 }
 
+/** A stored setting in a form that is not in force in a container. */
+export function suspendedIn(container: string, stored: Uint8Array): Uint8Array {
+  const envelope = decodeEnvelope(Buffer.from(stored));
+  if (!envelope || (envelope.grant.container ?? container) !== container) return stored;
+  return Buffer.from(encodeEnvelope(envelope.bucket, envelope.document, { ...envelope.grant, isSuspended: true }));
+}
+
 /** Why a setting without a grantor has no effect, with the remedy. */
 export const SUSPENSION = 'the container was restored (run "daos s3 reinstate"), or the account of the author was deleted';
 

@@ -31,7 +31,12 @@ export const BACKUP: CliVerb = {
     { flags: '-f, --file <path>', description: 'the archive, or - for standard output', required: true },
     SNAPSHOT,
     SNAPSHOT_NAME,
-    { flags: '--since <snapshot>', description: 'write only the changes since this snapshot, by name or epoch' },
+    { flags: '--since <snapshot>', description: 'write only the changes since this snapshot, by name, epoch, ID or hold' },
+    {
+      flags: '--since-common <path>',
+      description: 'as --since, with the newest snapshot in the copy\'s "list-snap --ids"; - is standard input',
+    },
+    { flags: '--hold <name>', description: 'keep the snapshot for the next increment under this hold, and release older ones' },
     { flags: '--force', description: 'replace an existing file' },
   ],
   args: CONTAINER_ARGUMENTS,
@@ -72,7 +77,7 @@ export const RESTORE: CliVerb = {
   options: [
     INPUT,
     propertiesOption(REPLACEABLE),
-    { flags: '--force', description: 'before an increment, evict the writers and roll the container back to its base' },
+    { flags: '--force', description: 'before an increment, move the changes since its base to a snapshot' },
     { flags: '--skip-empty', description: 'leave out akeys without a value, whose kind archives before 0.7.0 do not record' },
     { flags: '--take-ownership', description: 'own the new container instead of the original owner' },
   ],
