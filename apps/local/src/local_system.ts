@@ -101,7 +101,7 @@ export class LocalSystem {
       await storage.markInUse();
       await this.whileRunning(this.servers, this.requireAdmin().checkDevices(this.options.onStep));
       await this.startAgent();
-      await this.createDefaults();
+      await this.createDefaults(missing.length > 0);
     } catch (error) {
       await this.stop();
       throw error;
@@ -263,7 +263,7 @@ export class LocalSystem {
     await this.agent.untilReady();
   }
 
-  private async createDefaults(): Promise<void> {
+  private async createDefaults(isDegraded: boolean): Promise<void> {
     const admin = this.requireAdmin();
     const { size, capacity } = this.options;
     const tierBytes = capacity === undefined ? undefined : tierBytesFor(capacity, this.folder.readPlan());
@@ -271,6 +271,8 @@ export class LocalSystem {
       this.options.onStep?.(`creating pool ${POOL_LABEL}`);
       const tierRatio = tierRatioOf(this.folder.readSizes());
       await admin.createPool(POOL_LABEL, size === undefined ? tierBytes && { tierBytes } : { totalBytes: size, tierRatio });
+    } else if (isDegraded) {
+      if ((capacity ?? size) !== undefined) this.options.onStep?.(`WARNING: pool ${POOL_LABEL} is not resized while storage is missing`);
     } else if (tierBytes) {
       await this.growPool(tierBytes);
     } else if (size !== undefined) {
