@@ -45,7 +45,7 @@ export function withSpaceAdvice(error: unknown, data: string): unknown {
   if (!isDaosError(cause, 'NOSPACE', 'QUOTA_LIMIT')) return error;
   const subject = `${data} does not fit (what it replaces is kept until the end, in a snapshot)`;
   if (cause.der === 'QUOTA_LIMIT') return refusal(cause.der, `${subject}; with the part that was written, ${cause.detail}`);
-  return refusal(cause.der, `${subject}: ${cause.detail}; free space in the pool or on its disks, or have it grown (dmg pool resize)`);
+  return refusal(cause.der, `${subject}, so the pool or its disks need more free space: ${cause.detail}`);
 }
 
 /** Modifications of a container that other clients see all at once or never. Until then they read the snapshot `stable`. */
