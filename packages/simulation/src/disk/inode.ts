@@ -63,8 +63,10 @@ export class Inode {
   }
 
   punchHole(offset: number, length: number): void {
-    const zeros = new Uint8Array(Math.max(0, Math.min(length, this.length - offset)));
-    if (zeros.length > 0) this.write(offset, zeros);
+    for (const [start, bytes] of new Map([...this.cached.storedRanges(), ...this.durable.storedRanges()])) {
+      const [from, to] = [Math.max(start, offset), Math.min(start + bytes, offset + length, this.length)];
+      if (from < to) this.write(from, new Uint8Array(to - from));
+    }
     this.blocks.free(offset, length);
   }
 

@@ -17,7 +17,7 @@ const IO_ERROR_RATE = 0.2;
 /** Longer than the time for which a device can go back undetected. */
 const IMAGE_AGE_MS = 2000;
 /** A replacement takes about this long. */
-const INTERRUPT_MS_MAX = 60;
+const INTERRUPT_MS_MAX = 25;
 const RESTART_MS = 1000;
 /** The least that can be formatted: it has space for 16 MiB of shards. */
 const SMALL_DEVICE_BYTES = 32 * 1024 * 1024;
@@ -164,7 +164,7 @@ export class BrokenDevice {
   }
 
   private async crashSoon(): Promise<never> {
-    await this.admin.sleep(INTERRUPT_MS_MAX * this.cluster.simulation.random.next() ** 2);
+    await this.admin.sleep(INTERRUPT_MS_MAX * this.cluster.simulation.random.next());
     this.restart();
     throw new Error('the engine has crashed');
   }
