@@ -71,10 +71,8 @@ export class BrokenDevice {
   async checkAndRepair(): Promise<void> {
     if (this.repairing) return this.repairing;
     const { witness } = this;
-    if (this.isAlone) {
-      await this.eventually('data with an intact copy is unreadable', () => witness.read());
-      await this.eventually('writes fail beside one broken device', () => witness.write());
-    }
+    await this.eventually('data with an intact copy is unreadable', () => witness.read());
+    if (this.isAlone) await this.eventually('writes fail beside one broken device', () => witness.write());
     await this.eventually('health does not name a faulty device', () => this.checkHealth());
     await this.repair();
   }
