@@ -218,6 +218,17 @@ export const REBUILD_READ_INDEX = defineRpc({
   reply: { parts: f.array(f.struct(readPart)) },
 });
 
+/** The called target still has all that was written to it as a stand-in after this epoch. */
+export const REBUILD_KEPT_SINCE = defineRpc({
+  name: 'REBUILD_KEPT_SINCE',
+  module: MODULE,
+  version: VERSION,
+  index: 51,
+  callers: 'servers',
+  request: { pool: f.uuid },
+  reply: { epoch: f.u64 },
+});
+
 /**
  * Digests of an object's dkeys, of epochs up to `hi`, in the order of the index: a target that has an earlier state finds out by them what has
  * changed. `from`: `next` of the answer before. `object` is missing when there is nothing of it. DER_STALE as of `REBUILD_READ`.

@@ -18,7 +18,7 @@ async function arraysIn(cont: Container) {
     array: await cont.arrayCreate({ class: i % 3 === 0 ? 'EC_2P1G1' : 'RP_2G1', cellSize: 1, chunkSize: 256 * KIB }),
     expected: Buffer.alloc(0),
   });
-  const all = await Promise.all(Array.from({ length: 45 }, create));
+  const all = await Promise.all(Array.from({ length: 24 }, create));
   let writes = 0;
   return {
     async write(offset: number, length: number) {

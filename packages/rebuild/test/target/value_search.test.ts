@@ -2,7 +2,7 @@ import { ChecksumType, recxChecksums } from '@daos/common';
 import type { VosVersion } from '@daos/vos';
 import { MINOR_MAX } from '@daos/vos/internal';
 
-import { findCoded, findReplicated, type Holding } from '../../src/ds/salvage/value_search.js';
+import { findCoded, findReplicated, joinHoldings, type Holding } from '../../src/ds/salvage/value_search.js';
 
 function written(epoch: number, idx: number, text: string): VosVersion {
   return { epoch: BigInt(epoch), minor: 1, recx: { idx: BigInt(idx), nr: BigInt(text.length) }, size: 1, data: Buffer.from(text) };
@@ -37,6 +37,12 @@ describe('a value of which only the index record is left', () => {
     ['an extent that was merged without a write', merged(9, 0, 'aXY'), until5(merged(9, 0, 'abY'))],
   ])('is not taken from %s, with or without checksums', (_, wanted, held) => {
     expect([search(wanted, [held]), search(summed(wanted), [held])]).toEqual([undefined, undefined]);
+  });
+
+  it('is put together without checksums from a returning shard and a stand-in that has all that it missed', () => {
+    const standIn = holding(written(7, 1, 'X'));
+    expect(search(merged(7, 0, 'aXc'), [joinHoldings(until5(written(1, 0, 'abc')), standIn)!])).toBe('aXc');
+    expect(joinHoldings(until5(merged(9, 0, 'abY')), standIn)).toBeUndefined();
   });
 
   it('is taken from its own epoch only if it is erasure-coded', () => {

@@ -1,4 +1,6 @@
+import { targetTag } from '@daos/cart';
 import {
+  ComponentStatus,
   DaosError,
   EPOCH_MAX,
   IodType,
@@ -18,10 +20,11 @@ import type { ShardPlace } from '@daos/placement';
 import { vosHistoryRows, type VosContainer, type VosExported, type VosHistoryRow, type VosVersion } from '@daos/vos';
 import { keyName, vosPartRepair } from '@daos/vos/internal';
 
+import { REBUILD_KEPT_SINCE } from '../../rpc.js';
 import type { RunContext } from '../target/run_context.js';
 import { flavoursOf } from '../target/serve_reads.js';
 import type { ShardReads } from '../target/shard_reads.js';
-import { findCoded, findReplicated, overlaps, type FoundValue, type Holding } from './value_search.js';
+import { findCoded, findReplicated, joinHoldings, overlaps, type FoundValue, type Holding } from './value_search.js';
 
 /** A damaged value in a part. */
 interface Wanted {
@@ -35,6 +38,7 @@ type Lost = Pick<Wanted, 'dkey' | 'akey'> & Pick<VosVersion, 'epoch' | 'recx'>;
 
 /** Values of one shard that were not found. Most are overwritten versions, which aggregation has removed elsewhere. */
 const LOST_MAX = 1_000_000;
+const TIMEOUT_MS = 30_000;
 
 /**
  * Completes one shard of a returning target whose sources cannot deliver some values. This target has those from before its absence,
@@ -89,7 +93,9 @@ export class ShardSalvage {
       id: RasId.POOL_CORRUPTION_DETECTED,
       type: RasType.INFO,
       severity: RasSeverity.ERROR,
-      msg: `${count} values of ${this.name} exist only on a faulty device, and fail with DER_CSUM; to keep them, set reintegration:incremental before that device returns to service`,
+      msg:
+        `${this.name} has values that exist only on a faulty device (${count}), and fail with DER_CSUM; ` +
+        'to keep them, set reintegration:incremental before that device returns to service',
       poolUuid: settings.pool,
       contUuid: this.container,
     });
@@ -126,9 +132,14 @@ export class ShardSalvage {
   private async search(values: readonly Wanted[], epr: EpochRange, repairs: Map<number, FoundValue>): Promise<Wanted[]> {
     const find = objectIdIsErasureCoded(this.unit.oid) ? findCoded : findReplicated;
     const missing = new Map(values.map((value): [Wanted, Holding[]] => [value, []]));
+    const owned = new Map<Wanted, Holding>();
     for (const place of await this.holders()) {
+      const hasAllMissed = epr.lo === 0n && missing.size > 0 && (await this.hasAllMissed(place));
       for (const [value, holding] of await this.holdingsAt(place, [...missing.keys()], epr)) {
-        const holdings = [...(missing.get(value) ?? []), holding];
+        if (this.isOwn(place)) owned.set(value, holding);
+        const own = hasAllMissed && owned.get(value);
+        const joined = own && joinHoldings(own, holding);
+        const holdings = [...(missing.get(value) ?? []), holding, ...(joined ? [joined] : [])];
         const found = find(value.version, holdings);
         missing.set(value, holdings);
         if (!found) continue;
@@ -154,6 +165,28 @@ export class ShardSalvage {
       );
     const distinct = new Map(places.map((place) => [`${place.targetId} ${place.shard}`, place]));
     return [...distinct.values()].sort((a, b) => Number(this.isOwn(b)) - Number(this.isOwn(a)));
+  }
+
+  /** Whether a place has been this shard's only stand-in, and has deleted nothing since. */
+  private async hasAllMissed(place: ShardPlace): Promise<boolean> {
+    const { xs, self, signal, settings } = this.context;
+    const { pool, map, leftAt } = settings;
+    if (leftAt === undefined || this.detached.size === 0 || !this.isStandIn(place)) return false;
+    const failed = map.targetOf(self.rank, self.target)?.failSeq ?? 0;
+    if (map.targets.some(({ rank, failSeq, inOutVersion }) => rank !== self.rank && Math.max(failSeq, inOutVersion) > failed)) return false;
+    // unless the rank has failed as a whole, its targets may have stood in for each other
+    if (map.rankDomain(self.rank)?.status !== ComponentStatus.UP) return false;
+    try {
+      const to = { rank: place.rank, tag: targetTag(place.target) };
+      return (await xs.cart.call(to, REBUILD_KEPT_SINCE, { pool }, { timeoutMs: TIMEOUT_MS, signal })).output.epoch <= leftAt;
+    } catch (error) {
+      if (isDaosError(error, 'UNREG')) return false;
+      throw error;
+    }
+  }
+
+  private isStandIn({ shard, targetId }: ShardPlace): boolean {
+    return shard === this.unit.shard && isInService(this.context.settings.map.targetById(targetId));
   }
 
   private isOwn({ rank, target, shard }: ShardPlace): boolean {
@@ -182,10 +215,9 @@ export class ShardSalvage {
 
   /** See `Holding`. A stand-in has received all writes to an akey since the first that it has. */
   private completeUntil(place: ShardPlace, epoch: Epoch, firstWrite: Epoch = EPOCH_MAX): Epoch | undefined {
-    const { leftAt, map } = this.context.settings;
+    const { leftAt } = this.context.settings;
     if (this.isOwn(place)) return leftAt;
-    const isStandIn = place.shard === this.unit.shard && isInService(map.targetById(place.targetId));
-    return isStandIn && leftAt !== undefined && epoch > leftAt && epoch >= firstWrite ? EPOCH_MAX : undefined;
+    return this.isStandIn(place) && leftAt !== undefined && epoch > leftAt && epoch >= firstWrite ? EPOCH_MAX : undefined;
   }
 
   private async *history(place: ShardPlace, dkey: Uint8Array, epr: EpochRange): AsyncGenerator<VosHistoryRow> {

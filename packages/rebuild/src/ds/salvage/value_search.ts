@@ -1,5 +1,5 @@
 // Finds the bytes of a value, of which a source has only the index record, among the versions that other shards hold. No I/O.
-import { IodType, iodChecksums, recxChecksums, type Epoch, type IodChecksums } from '@daos/common';
+import { EPOCH_MAX, IodType, iodChecksums, recxChecksums, type Epoch, type IodChecksums } from '@daos/common';
 import type { VosVersion } from '@daos/vos';
 import { MINOR_MAX } from '@daos/vos/internal';
 
@@ -44,6 +44,13 @@ export function findReplicated(wanted: VosVersion, holdings: readonly Holding[])
     if (data) return withChecksums(wanted, data);
   }
   return undefined;
+}
+
+/** A returning shard and the stand-in that has all that it missed. Undefined if the former has merged extents without those writes. */
+export function joinHoldings(own: Holding, standIn: Holding): Holding | undefined {
+  const { completeUntil } = own;
+  if (completeUntil === undefined || own.versions.some((one) => isMerged(one) && one.epoch > completeUntil)) return undefined;
+  return { versions: [...own.versions, ...standIn.versions], completeUntil: EPOCH_MAX };
 }
 
 export function overlaps({ recx: a }: VosVersion, { recx: b }: VosVersion): boolean {

@@ -1,12 +1,12 @@
-import { DaosError, EPOCH_MAX, PoolMap, isDaosError, type Epoch, type UnitOid, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, EPOCH_MAX, PoolMap, isDaosError, type Epoch, type UnitOid, type Uuid } from '@daos/common';
 import { dsContHoldStill, dsContShard, type AggregationHold } from '@daos/container/ds';
 import { dsDtx } from '@daos/dtx/ds';
 import type { Xstream } from '@daos/engine';
-import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard } from '@daos/pool/ds';
+import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard, type DsPoolChild } from '@daos/pool/ds';
 import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 import { vosDtxDissolve } from '@daos/vos/internal';
 
-import { REBUILD_ANNOUNCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
+import { REBUILD_ANNOUNCE, REBUILD_KEPT_SINCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
 import { serveRepair } from '../reconcile/repair.js';
 import { serveReconciliation } from '../reconcile/serve.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
@@ -67,6 +67,8 @@ class RebuildTarget {
   private readonly runs = new Map<Uuid, TargetRun>();
   /** Pools whose history stays as it is. */
   private readonly still = new Map<Uuid, AggregationHold | undefined>();
+  /** By open shard: the epoch of the last run that may have deleted what it had received as a stand-in. */
+  private readonly disturbed = new WeakMap<DsPoolChild, Epoch>();
 
   constructor(private readonly xs: Xstream) {}
 
@@ -90,7 +92,15 @@ class RebuildTarget {
     this.xs.hlc.receive(epoch);
     // what is newer is not copied: overwritten values may give their space back
     if (op === RebuildOp.REBUILD) this.still.get(pool)?.upTo(epoch);
-    this.runs.set(pool, new TargetRun(this.xs, { pool, run, op, epoch, leftAt, map: PoolMap.decode(map, run.version) }));
+    const decoded = PoolMap.decode(map, run.version);
+    if (decoded.targetsByStatus(ComponentStatus.DOWN).length > 0) this.disturbed.set(dsPoolChildLookup(this.xs, pool), epoch);
+    this.runs.set(pool, new TargetRun(this.xs, { pool, run, op, epoch, leftAt, map: decoded }));
+  }
+
+  /** Serves REBUILD_KEPT_SINCE. */
+  keptSince(pool: Uuid): Epoch {
+    const child = dsPoolChildLookup(this.xs, pool);
+    return this.disturbed.get(child) ?? child.openedAt;
   }
 
   /** DER_NONEXIST when nothing was begun. */
@@ -216,6 +226,10 @@ export function startRebuildTarget(xs: Xstream): void {
     checkServer(REBUILD_LIST.name, request);
     const { pool, run, targetId, from } = request.input;
     return { output: target.runFor(pool, run).list(targetId, from) };
+  });
+  xs.handle(REBUILD_KEPT_SINCE, (request) => {
+    checkServer(REBUILD_KEPT_SINCE.name, request);
+    return { output: { epoch: target.keptSince(request.input.pool) } };
   });
   serveReads(xs, (pool, run) => target.checkRun(pool, run));
   serveRepair(xs);
