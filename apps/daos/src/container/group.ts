@@ -221,7 +221,7 @@ export const CONTAINER_GROUP: CliGroup = {
         PATH_OPTION,
         EPOCH,
         SNAPSHOT,
-        { flags: '-f, --force', description: 'evict the clients that have the container open for writing' },
+        { flags: '-f, --force', description: 'go ahead although clients have the container open for writing' },
       ],
       args: CONTAINER_ARGUMENTS,
       run: async (context) => (await import('./backup/rollback.js')).run(context),
