@@ -1,3 +1,4 @@
+import { DaosError, pause } from '@daos/common';
 import { until } from '@daos/gurt/testing';
 
 import { FileLocks, LOCK_END_MAX, type LockRequest } from '../src/index.js';
@@ -16,6 +17,8 @@ class Client {
   blocked: (() => void)[] = [];
   /** Decides which RPCs block, by method and key. */
   blocks: (method: string, dkey: string) => boolean = () => false;
+  /** As during a rollback. */
+  isReadOnly = false;
 
   constructor(container: FakeContainer) {
     const object = container.objOpen({ hi: 0n, lo: 1n });
@@ -24,6 +27,7 @@ class Client {
       const call = object[method].bind(object) as (...args: unknown[]) => Promise<never>;
       gated[method] = async (...args: unknown[]) => {
         if (this.blocks(method, String(args[1]))) await new Promise<void>((resolve) => this.blocked.push(resolve));
+        if (this.isReadOnly && method !== 'fetch') throw new DaosError('BUSY');
         return call(...args);
       };
     }
@@ -108,14 +112,36 @@ describe('the locks of a paused client', () => {
   });
 
   it('stay its own if its heartbeat arrives while another client is declaring it dead', async () => {
-    await b.locks.find(FILE, EXCLUSIVE);
-    b.advance(SILENCE_MS);
+    for (let half = 0; half < 2; half++) {
+      await b.locks.find(FILE, EXCLUSIVE);
+      b.advance(SILENCE_MS / 2);
+    }
     b.blocks = (method) => method === 'punchDkey';
     const trying = b.locks.tryLock(FILE, EXCLUSIVE);
     await until(() => b.blocked.length > 0);
     a.advance(SILENCE_MS);
     await a.locks.confirm(FILE);
     b.resume();
+    expect([await trying, a.lost]).toEqual([expect.objectContaining({ pid: 5 }), []]);
+  });
+
+  it('stay its own if a rollback has refused its heartbeats, and expire by the silence after that', async () => {
+    await b.locks.find(FILE, EXCLUSIVE);
+    b.isReadOnly = true;
+    b.advance(SILENCE_MS - 1);
+    expect(await b.locks.session.isAlive(a.locks.session.id)).toBe(true);
+    b.isReadOnly = false;
+    b.advance(1);
+    expect(await b.locks.tryLock(FILE, EXCLUSIVE)).toBeDefined();
+    await takeOver();
+  });
+
+  it('stay its own if its heartbeat follows an aborted rollback that the other client has not seen', async () => {
+    await b.locks.find(FILE, EXCLUSIVE);
+    for (const client of [a, b]) client.advance(SILENCE_MS);
+    const trying = b.locks.tryLock(FILE, EXCLUSIVE);
+    await pause(250);
+    await a.locks.confirm(FILE);
     expect([await trying, a.lost]).toEqual([expect.objectContaining({ pid: 5 }), []]);
   });
 

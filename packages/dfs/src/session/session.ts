@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 
 import { LeaseLevel, SESSION_VALID_MS, type Container, type DaosObject, type ObjectLease, type Tx } from '@daos/client';
-import { Cond, DaosError, isDaosError, type Uuid } from '@daos/common';
+import { Cond, DaosError, isDaosError, pause, type Uuid } from '@daos/common';
 import { getLogger, systemClock, type Clock } from '@daos/gurt';
 
 import { littleEndian } from '../layout.js';
@@ -15,12 +15,26 @@ const RENEW_MS = 5000;
 const BUSY_RENEW_MS = 250;
 /** A record that stays the same for so long, by the clock of a client that has read it, is that of a dead session. */
 const SILENCE_MS = 20_000;
+/** After this much silence, a client checks that no rollback is the cause. */
+const PROBE_MS = SILENCE_MS / 2;
+/** From that check to the removal, at least: a rollback may have been aborted just before it. */
+const GRACE_MS = 8 * BUSY_RENEW_MS;
 /** The target is asked at most this often whether one client has ended. */
 const ASK_MS = 500;
 /** A write that spans a pause is acknowledged too late to prove anything, and is repeated. */
 const RENEWALS_MAX = 3;
 
 export type LeaseClock = Pick<Clock, 'monotonicMs' | 'wallMs'>;
+
+/** Of another session, since its record last changed. */
+interface Silence {
+  readonly beat: string;
+  readonly generation: bigint | undefined;
+  sinceMs: number;
+  askedMs: number;
+  /** When the container was found to be writable. */
+  writableMs?: number;
+}
 
 /** One stored record of a session. After a loss there is another. */
 class Incarnation {
@@ -51,10 +65,7 @@ export class Session {
   /** They are called when other clients have declared the session dead. It goes on under a new `id`. */
   readonly onLost = new Set<() => void>();
   private own = new Incarnation();
-  private readonly seen = new Map<
-    string,
-    { readonly beat: string; readonly generation: bigint | undefined; readonly sinceMs: number; askedMs: number }
-  >();
+  private readonly seen = new Map<string, Silence>();
   private timer: NodeJS.Timeout | undefined;
   private retry: NodeJS.Timeout | undefined;
   private unsubscribe: (() => void) | undefined;
@@ -94,12 +105,12 @@ export class Session {
     if (beat === undefined) return false;
     // No client could write during a rollback, so its silence until then says nothing.
     const generation = container.generation?.id;
-    const known =
+    const known: Silence =
       before?.beat === beat && before.generation === generation
         ? before
         : { beat, generation, sinceMs: nowMs, askedMs: before?.askedMs ?? -Infinity };
     seen.set(id, known);
-    if (nowMs - known.sinceMs < SILENCE_MS) {
+    if (!(await this.hasExpired(known, nowMs))) {
       if (!client || nowMs - known.askedMs < ASK_MS) return true;
       if (!(await leases.hasEnded(client, object.oid, dkey))) {
         known.askedMs = nowMs;
@@ -126,6 +137,31 @@ export class Session {
       // A rollback is or was in the way. The next client that meets the record removes it.
       if (!isDaosError(error, 'BUSY', 'STALE', 'NO_HDL')) throw error;
     }
+  }
+
+  /** An aborted rollback begins no generation, so only a modification tells whether the owner could have written. */
+  private async hasExpired(silence: Silence, nowMs: number): Promise<boolean> {
+    if (nowMs - silence.sinceMs < PROBE_MS) return false;
+    if (silence.writableMs === undefined && !(await this.isWritable())) {
+      silence.sinceMs = this.clock.monotonicMs();
+      return false;
+    }
+    silence.writableMs ??= this.clock.monotonicMs();
+    if (nowMs - silence.sinceMs < SILENCE_MS) return false;
+    const leftMs = silence.writableMs + GRACE_MS - this.clock.monotonicMs();
+    if (leftMs > 0) await pause(leftMs);
+    return true;
+  }
+
+  /** Stores nothing: no session has the empty ID. */
+  private async isWritable(): Promise<boolean> {
+    try {
+      await this.object.punchDkey(undefined, dkeyOf(''), { flags: Cond.PUNCH });
+    } catch (error) {
+      if (isDaosError(error, 'BUSY', 'STALE')) return false;
+      if (!isDaosError(error, 'NONEXIST')) throw error;
+    }
+    return true;
   }
 
   private async writeUntilLeased(): Promise<void> {
