@@ -60,6 +60,26 @@ describe('parts that are read from other targets', () => {
     expect(await readAll(MIB, [], true)).toBeLessThanOrEqual(HELD_BYTES_MAX / 4);
   });
 
+  it('are not forgotten while they wait for memory, after a reply within the turn of its request', async () => {
+    let calls = 0;
+    const call = async () => (calls++, { output: { parts: [{ status: 0, message: '', sizes: [0, 1] }] }, data: Buffer.alloc(1) });
+    const clients = { isPresent: false };
+    const reads = new ShardReads({ cart: { call } } as unknown as TargetXstream, 'pool', run, clients);
+    const read = () => reads.read(placeOn(0), 'container', requestOf(0).oid, requestOf(0));
+    const tick = () => new Promise((resolve) => process.nextTick(resolve));
+    const first = await read();
+    await tick();
+    const second = read();
+    reads.written(first);
+    await tick();
+    clients.isPresent = true;
+    void read();
+    await new Promise((resolve) => setImmediate(resolve));
+    clients.isPresent = false;
+    reads.written(await second);
+    expect(calls).toBe(3);
+  });
+
   it('come in memory that is used again, but not before they are written', async () => {
     const memory = new Set<ArrayBufferLike>();
     const call = async (_to: unknown, _rpc: unknown, { parts }: { parts: WantedPart[] }, { sink }: { sink: ReplySink }) => {

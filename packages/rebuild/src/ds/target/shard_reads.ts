@@ -116,7 +116,8 @@ export class ShardReads {
         this.send(key, queue);
       });
     }
-    if (queue.asked.length === 0 && queue.calls === 0) this.queues.delete(key);
+    // a deferred call may come after the queue has ended, and another has its key
+    if (queue.asked.length === 0 && queue.calls === 0 && this.queues.get(key) === queue) this.queues.delete(key);
   }
 
   /** Resolves with what was not answered. */
