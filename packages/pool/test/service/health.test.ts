@@ -58,6 +58,11 @@ describe('the health of a pool', () => {
     expect(assess({ ...facts, map: mapOf(4, EXCLUDE, FINISH_REBUILD) }).text).toMatch(`warning: device ${uuid}`);
   });
 
+  it('says how to undo an interrupted rollback while another problem has the next command', () => {
+    const { text } = assess({ containers: [container('c', 1, { interruptedAt: 42n })], map: mapOf(4, EXCLUDE), rebuild: BUSY });
+    expect(text).toContain('daos container rollback tank c --epc 0x2a');
+  });
+
   it('reports an overdue snapshot as a problem, and a skipped one as a warning', () => {
     const containers = [true, false].map((isOverdue) => container(`c-${isOverdue}`, 0, { missedSnapshot: { name: 'daily', isOverdue } }));
     expect(assess({ containers }).text).toMatch(/^container c-true has missed the scheduled snapshot daily.*\nwarning: container c-false/);

@@ -228,10 +228,14 @@ function uncleanContainers({ containers, map, returns, name }: HealthFacts): Poo
 
 function interruptedRollbacks({ containers, name }: HealthFacts): PoolProblem[] {
   const interrupted = containers.filter(({ interruptedAt }) => interruptedAt !== undefined);
-  return interrupted.slice(0, NAMES_MAX).map((container) => ({
-    text: `container ${nameOf(container)} is read-only, because its rollback or restore was interrupted; repeat that, or undo it`,
-    command: `daos container rollback ${name} ${nameOf(container)} --epc 0x${container.interruptedAt?.toString(16)}`,
-  }));
+  return interrupted.slice(0, NAMES_MAX).map((container) => {
+    const command = `daos container rollback ${name} ${nameOf(container)} --epc 0x${container.interruptedAt?.toString(16)}`;
+    // Only the first problem's command is printed, and this one need not wait for a rebuild.
+    return {
+      text: `container ${nameOf(container)} is read-only, because its rollback or restore was interrupted; repeat that, or undo it with: ${command}`,
+      command,
+    };
+  });
 }
 
 function missedSnapshots({ containers, name }: HealthFacts): PoolProblem[] {
