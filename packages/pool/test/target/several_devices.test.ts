@@ -93,6 +93,19 @@ describe('the second of two devices', () => {
     await expectReturn();
   });
 
+  it('returns at the first attempt after it has changed places with another faulty device', async () => {
+    const other = join(dir, 'a');
+    for (const path of [other, disk]) {
+      const uuids = (await dsDeviceList(engine.xs)).sort((a, b) => b.folder.localeCompare(a.folder)).map(({ uuid }) => uuid);
+      for (const uuid of uuids) await dsDeviceSetFaulty(engine.xs, uuid);
+      renameSync(disk, shelf);
+      renameSync(other, disk);
+      renameSync(shelf, other);
+      for (const uuid of uuids) await dsDeviceReplace(engine.xs, { oldDevice: uuid, newDevice: uuid, exclude: async () => undefined });
+      expect([(await bound()).folder, await read(first, 0), await read(first)]).toEqual([path, BYTES, BYTES]);
+    }
+  });
+
   it('keeps them after a crash before the commit', async () => {
     await plugEmptyDisk();
     const place = { dir: join(storageDir, first, `vos-1.on-${await plugged()}`), dataPath: join(disk, first, 'vos-1.data') };

@@ -102,12 +102,14 @@ export class DataDevices {
 
   /** Looks again at every path that has no device in service. */
   async rescan(): Promise<void> {
+    const scanned = new Map<DeviceSlot, DataDevice | undefined>();
     for (const [slot, device] of this.found) {
       if (device && this.targetsOf(device.uuid).length > 0 && !this.isFaulty(device.uuid)) continue;
       await device?.release();
-      const found = await slot.findOrOffer().catch(() => undefined);
+      scanned.set(slot, await slot.findOrOffer().catch(() => undefined));
       this.found.set(slot, undefined);
-      if (found && !this.find(found.uuid)) this.found.set(slot, found);
+      // the device that was here may have moved to a path that has already been scanned
+      for (const [place, found] of scanned) if (found && !this.find(found.uuid)) this.found.set(place, found);
     }
   }
 
