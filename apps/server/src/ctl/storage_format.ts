@@ -25,9 +25,10 @@ export function storageFormat(context: ServerContext, request: StorageFormatReq)
 
 async function formatAll(context: ServerContext, request: StorageFormatReq): Promise<StorageFormatResp> {
   context.harness.requireStarted();
-  const { instances } = context.harness;
+  // A replacement does not concern the host's intact engines.
+  const instances = context.harness.instances.filter(({ storage }) => !request.replace || storage.formatNeed() !== 'none');
   if (request.replace && request.reformat) throw new Error('replace and reformat are mutually exclusive');
-  if (request.replace && instances.every(({ storage }) => storage.formatNeed() === 'none')) {
+  if (request.replace && instances.length === 0) {
     throw new Error('nothing to replace: the storage of all engines on this host is formatted');
   }
   // Before anything is given up: a system whose format is refused goes on, with all its engines.
