@@ -97,6 +97,34 @@ describe('daos_local', () => {
     expect(output).not.toContain('formatting');
   });
 
+  it('runs degraded without its mount, so that a lost engine can be refilled', async () => {
+    const succeeds = (line: string) =>
+      until(
+        () =>
+          shell(line).then(
+            () => true,
+            () => false,
+          ),
+        1000,
+      );
+    const dmg = 'dmg -o .daos/daos_control.yml';
+    await start('--size 200MB --engines 3 --targets 1');
+    await stop();
+    const [, rank] = /^rank: (\d+)/m.exec(readFileSync(join(cwd, '.daos/storage/engine2/scm/superblock'), 'utf8'))!;
+    rmSync(join(cwd, '.daos/storage/engine2'), { recursive: true });
+    await start('--degraded');
+    await shell(`${dmg} pool exclude --ranks=${rank} tank`);
+    expect(await local('status')).toMatchObject({ code: 1, stdout: expect.stringContaining('unavailable containers: home') });
+    await stop();
+
+    await start('--degraded --size 200MB --mount files');
+    expect(output).toContain('WARNING: running without dfuse');
+    await shell(`${dmg} storage format --replace -l 127.0.0.1`);
+    await succeeds(`${dmg} pool reintegrate --ranks=${rank} tank`);
+    await succeeds('daos container set-prop tank home status:healthy');
+    expect(await local('status')).toMatchObject({ code: 1, stdout: expect.stringMatching(/in the data tier\n[^]*dfuse: +down/) });
+  }, 240_000);
+
   it('does not serve from a data directory that lacks data, and takes the right one back', async () => {
     await start('--size 200MB --targets 1');
     await shell('echo text > note; daos filesystem put note daos://tank/home/note');

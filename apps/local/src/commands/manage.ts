@@ -19,14 +19,17 @@ export interface DirFlags {
   readonly dir: string;
 }
 
-type PoolStatus = { readonly total_bytes: number; readonly free_bytes: number } | { readonly error: string };
+type PoolStatus =
+  | { readonly total_bytes: number; readonly free_bytes: number; readonly unavailable_containers?: readonly string[] }
+  | { readonly error: string };
 
 /** `daos_local status`. */
 export async function runStatus({ dir, json }: DirFlags & { readonly json?: boolean }): Promise<void> {
   const folder = existingFolder(dir);
   const status = await ask(folder, 'status');
   const pool = status?.state === 'running' && folder.exists ? await poolStatus(folder) : undefined;
-  const isWhole = status?.state === 'running' && status.processes.every(({ pid }) => pid !== null) && !(pool && 'error' in pool);
+  const isServed = !pool || !('error' in pool || pool.unavailable_containers);
+  const isWhole = status?.state === 'running' && status.processes.every(({ pid }) => pid !== null) && isServed;
   if (!isWhole) process.exitCode = status ? 1 : EXIT_NOT_RUNNING;
   if (json) return void process.stdout.write(`${JSON.stringify({ directory: folder.dir, state: 'stopped', ...status, pool }, null, 2)}\n`);
   const rows = {
@@ -92,8 +95,12 @@ async function ask(folder: SystemFolder, request: keyof typeof TIMEOUTS_MS): Pro
 async function poolStatus(folder: SystemFolder): Promise<PoolStatus> {
   try {
     using client = new ControlClient(await loadControlConfig(folder.controlConfig));
-    const data = (await poolQuery(client, POOL_LABEL, ['space'], { timeoutMs: TIMEOUTS_MS.status })).tiers?.at(-1);
-    return data ? { total_bytes: Number(data.totalBytes), free_bytes: Number(data.freeBytes) } : { error: 'it reports no space' };
+    const { tiers, health } = await poolQuery(client, POOL_LABEL, ['space'], { timeoutMs: TIMEOUTS_MS.status, health: true });
+    const data = tiers?.at(-1);
+    if (!data) return { error: 'it reports no space' };
+    const space = { total_bytes: Number(data.totalBytes), free_bytes: Number(data.freeBytes) };
+    const unavailable = (health?.containers ?? []).filter(({ failures }) => failures < 0).map(({ name }) => name);
+    return unavailable.length > 0 ? { ...space, unavailable_containers: unavailable } : space;
   } catch (error) {
     return { error: errorMessage(error) };
   }
@@ -101,5 +108,6 @@ async function poolStatus(folder: SystemFolder): Promise<PoolStatus> {
 
 function describePool(pool: PoolStatus): string {
   if ('error' in pool) return `unavailable: ${pool.error}`;
-  return `${formatBytes(BigInt(pool.free_bytes))} of ${formatBytes(BigInt(pool.total_bytes))} free in the data tier`;
+  const space = `${formatBytes(BigInt(pool.free_bytes))} of ${formatBytes(BigInt(pool.total_bytes))} free in the data tier`;
+  return pool.unavailable_containers ? `${space}; unavailable containers: ${pool.unavailable_containers.join(', ')}` : space;
 }

@@ -69,7 +69,7 @@ export function startOptions(): Option[] {
     option('--port <port>', 'TCP port of the control plane; default: a free one').env(`${PREFIX}CONTROL_PORT`).argParser(unsigned),
     option('--fabric-port <port>', 'first TCP port of the engines; default: a free range').argParser(unsigned),
     providerOption(),
-    option('--degraded', 'start without the engines whose storage is missing'),
+    option('--degraded', 'start without the engines whose storage is missing, and without a mount or gateway that fails'),
     option('--insecure', 'use no certificates: every account of the host can then administer the system'),
     option('--snapshots <schedule>', 'snapshots to keep of home and of each --bucket, such as hourly=24,daily=7; or off').argParser(
       checkSchedule,

@@ -1,6 +1,6 @@
 import { once } from 'node:events';
 
-import { steadyOutput } from '@daos/gurt';
+import { errorMessage, steadyOutput } from '@daos/gurt';
 
 import type { ClientHost } from '../clients/client_host.js';
 import { Supervisor, type Restartable } from '../clients/supervisor.js';
@@ -31,6 +31,7 @@ export class Service {
   readonly interrupted = once(this.controller.signal, 'abort').then(() => undefined);
   private readonly supervisor = new Supervisor(printStep);
   private readonly parts: Restartable[] = [];
+  private readonly omitted: string[] = [];
   private state: ServiceStatus['state'] = 'starting';
   private system: LocalSystem | undefined;
   private running: Promise<void> | undefined;
@@ -47,6 +48,7 @@ export class Service {
     }
     const all = [...(this.system?.processes() ?? []), ...this.parts.map((part) => part.process)];
     const processes = all.map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null }));
+    processes.push(...this.omitted.map((name) => ({ name, pid: null })));
     return JSON.stringify({ state: this.state, pid: process.pid, addresses: this.addresses, processes } satisfies ServiceStatus);
   };
 
@@ -54,6 +56,12 @@ export class Service {
   add(part: Restartable): void {
     this.parts.push(part);
     this.supervisor.watch(part);
+  }
+
+  /** Goes on without a process that has failed to start. The status shows it as down. */
+  omit(name: string, error: unknown): void {
+    this.omitted.push(name);
+    printStep(`WARNING: running without ${name} until the next start: ${errorMessage(error)}`);
   }
 
   async mount(host: ClientHost, { mount: directory, async }: MountFlags): Promise<void> {

@@ -27,13 +27,20 @@ export async function runStart(flags: StartFlags): Promise<void> {
   service.signal.addEventListener('abort', () => system.cancelStart());
   let webConsole: LocalConsole | undefined;
 
+  // Containers that have lost a disk do not open, and only a running system can repair them.
+  const omitIfDegraded =
+    (name: string) =>
+    (error: unknown): void => {
+      if (!flags.degraded || service.signal.aborted) throw error;
+      service.omit(name, error);
+    };
   const start = async (): Promise<string> => {
     if (insecure) printStep('WARNING: with --insecure, every account of this host can administer the system');
     await system.start();
     if (flags.listen !== undefined) service.addresses.network = folder.network.address;
     // a script that waits for "ready" and then writes to the directory must not get below the mount
-    await service.mount(system, flags);
-    if (flags.s3 !== undefined) await serveS3(service, system, flags.s3, { ...flags, credentials });
+    await service.mount(system, flags).catch(omitIfDegraded('dfuse'));
+    if (flags.s3 !== undefined) await serveS3(service, system, flags.s3, { ...flags, credentials }).catch(omitIfDegraded('daos_s3'));
     if (flags.snapshots !== undefined) await scheduleSnapshots(system, [CONTAINER_LABEL, ...(flags.bucket ?? [])], flags.snapshots);
     // The system is usable without a console.
     webConsole = await startConsole(folder, printStep).catch(

@@ -56,7 +56,7 @@ export class LocalStorage {
     if (missing.length === 0 || (isDegraded && hasQuorum)) return missing;
     const { dir } = this.folder;
     const ifLost = hasQuorum
-      ? 'start with --degraded, which serves the data that the other engines hold'
+      ? 'start with --degraded and refill it, which loses the data that has no copy on another engine'
       : `restore a copy of ${dir}, or use another --dir for a new system, which has none of the old data`;
     throw new Error(
       `the storage of the system in ${dir} is missing from ${missing.join(', ')}; nothing was formatted. ` +
