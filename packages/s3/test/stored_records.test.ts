@@ -46,6 +46,13 @@ it('reads version 1 of a sealed setting, and denies everything under a later pol
   expect(policy?.value.denies({ identity: undefined, action: 'GetObject', key: 'k', facts: () => undefined })).toBe(true);
 });
 
+it('reads a suspended setting, which is sealed and has no grantor', async () => {
+  const sample = Buffer.from(`{"version":1,"bucket":"b","document":"public-read","grant":${GRANT.slice(0, -1)},"isSuspended":true}}`);
+  const grants = new Grants({ sealingSecret: async () => Buffer.from('secret') } as never, { current: async (by: unknown) => by } as never);
+  const { acl } = await decodeSettings('UUID', new Map([['s3.acl', sample]]), grants);
+  expect([acl?.value, acl?.grantor]).toEqual(['public-read', undefined]);
+});
+
 it('reads the ACL in version 1 of an object record', () => {
   const sample = `{"version":1,"etag":"0123456789abcdef0123456789abcdef","headers":[],"tags":[],"audience":"public-read","grant":${GRANT}}`;
   expect(decodeRecord(Buffer.from(sample))).toMatchObject({ audience: 'public-read', grant: { by: { user: 'alice' } } });
