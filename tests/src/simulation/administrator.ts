@@ -71,6 +71,13 @@ export class Administrator {
     await this.attempt(MgmtMethod.POOL_REINT, PoolReintReq, { rank });
   }
 
+  /** Repeats the reintegration of the ranks that it has removed, which a fault may have failed. */
+  async undoRemovals(disabledRanks?: string): Promise<void> {
+    if (this.removed.size === 0) return;
+    const disabled = (disabledRanks ?? (await this.query()).disabledRanks).match(/\d+/g);
+    for (const rank of this.removed) if (disabled?.includes(`${rank}`)) await this.reintegrate(rank);
+  }
+
   async extend(rank: number): Promise<void> {
     this.mayHaveLostPlainData ||= this.cluster.settings.overlaps;
     await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
@@ -156,7 +163,7 @@ export class Administrator {
     const hadCommands = this.pendingCommands > 0;
     const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
     await this.interruptRebuild(rebuild?.state === PoolRebuildStatus_State.BUSY);
-    for (const rank of this.removed) if (disabledRanks.match(/\d+/g)?.includes(`${rank}`)) await this.reintegrate(rank);
+    await this.undoRemovals(disabledRanks);
     const isExpected = (text: string): boolean =>
       text.startsWith('warning') ||
       (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST)) ||

@@ -28,7 +28,7 @@ const ATTEMPTS_MAX = 5;
  * One data device breaks, and is repaired:
  * 1. `prepare` stores values while the pool is healthy, so each has a copy on another rank.
  * 2. The fault strikes. Except for stalls and occasional errors, it lasts until the repair.
- * 3. When the other faults have ended, the values have to be readable without any command, and health has to name a faulty device.
+ * 3. When the other faults have ended, the values have to be readable once commands are undone, and health has to name a faulty device.
  * 4. The administrator returns or replaces the disk, and forces nothing. With `isRepairedEarly`, that begins during the other faults.
  */
 export class BrokenDevice {
@@ -71,7 +71,10 @@ export class BrokenDevice {
   async checkAndRepair(): Promise<void> {
     if (this.repairing) return this.repairing;
     const { witness } = this;
-    await this.eventually('data with an intact copy is unreadable', () => witness.read());
+    await this.eventually('data with an intact copy is unreadable', async () => {
+      await this.admin.undoRemovals();
+      await witness.read();
+    });
     if (this.isAlone) await this.eventually('writes fail beside one broken device', () => witness.write());
     await this.eventually('health does not name a faulty device', () => this.checkHealth());
     await this.repair();

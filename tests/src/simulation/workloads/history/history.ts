@@ -60,6 +60,7 @@ export class History implements Workload {
 
   async finish(client: Client): Promise<void> {
     for (const user of this.original.users.values()) {
+      await user.client.thread.run(() => user.collectLoss());
       for (const name of namesOf(user.client)) await user.client.thread.run(() => user.modify(name));
     }
     await client.thread.run(() => this.owner?.finish());

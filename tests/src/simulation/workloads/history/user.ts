@@ -57,6 +57,13 @@ export class User {
     await this[pick(random, ['create', 'upload'] as const)](name, startMs);
   }
 
+  /** An asynchronous mount reports what a rollback has dropped at the next `fsync` of a directory, however late that is. */
+  async collectLoss(): Promise<void> {
+    await this.mount.vfs.syncDirectory(ROOT_ID).catch((error: unknown) => {
+      if (!String(error).includes('the container was rolled back')) throw error;
+    });
+  }
+
   private async overwrite(name: string, file: VfsFile, startMs: number): Promise<void> {
     const version = ++this.version;
     const change = await this.record('a write', name, version, startMs, () => this.write(file, version));
