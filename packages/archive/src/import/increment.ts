@@ -49,7 +49,7 @@ export class Increment implements Importer {
     const container = await this.open();
     const base = await this.findBase(container);
     const rewrite = await Rewrite.begin(container, 'restore', options.force ? 'evict' : 'keep');
-    this.running = { rewrite, writer: new ObjectWriter(container, scope, options.progress), base: base.epoch };
+    this.running = { rewrite, writer: new ObjectWriter(container, scope, { progress: options.progress }), base: base.epoch };
     this.wasModified = await snapshotsDiffer(container, [base.epoch, rewrite.stable], rewrite.superblock, scope.signal);
     if (this.wasModified && !options.force) {
       const remedy = '--force moves the modifications to a snapshot';

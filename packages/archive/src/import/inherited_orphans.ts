@@ -36,7 +36,7 @@ export async function freeOrphans(container: Container, superblock: ObjectId, sc
 }
 
 async function withWriter(container: Container, scope: FailureScope, write: (writer: ObjectWriter) => Promise<void>): Promise<void> {
-  const writer = new ObjectWriter(container, scope);
+  const writer = new ObjectWriter(container, scope, { isOwnData: true });
   try {
     await write(writer);
     await writer.finish();

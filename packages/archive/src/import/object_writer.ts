@@ -7,6 +7,12 @@ import type { FailureScope } from '../failure_scope.js';
 import type { ObjectRecord, Progress } from '../records.js';
 import { ValueWriter } from './value_writer.js';
 
+interface WriterOptions {
+  readonly progress?: Pick<Progress, 'searched'> | undefined;
+  /** The records are from a snapshot of the same container, so their objects are not new to its pool. */
+  readonly isOwnData?: boolean;
+}
+
 /** Applies the records of objects. Punches are durable before the first value is sent, and values before the first time. */
 export class ObjectWriter {
   private readonly punches: ValueWriter;
@@ -17,10 +23,10 @@ export class ObjectWriter {
   constructor(
     private readonly container: Container,
     private readonly scope: FailureScope,
-    progress?: Pick<Progress, 'searched'>,
+    { progress, isOwnData = false }: WriterOptions = {},
   ) {
-    this.punches = new ValueWriter(container, scope);
-    this.values = new ValueWriter(container, scope);
+    this.punches = new ValueWriter(container, scope, isOwnData);
+    this.values = new ValueWriter(container, scope, isOwnData);
     this.epochs = new EpochWriter(new TreeView(container, undefined, scope.signal, progress));
   }
 

@@ -76,7 +76,7 @@ export class Rewrite {
     const { container, superblock } = this;
     const scope = new FailureScope(parent);
     const { signal } = scope;
-    const writer = new ObjectWriter(container, scope, totals);
+    const writer = new ObjectWriter(container, scope, { progress: totals, isOwnData: true });
     const work = async (): Promise<void> => {
       const changed = await listChanges(container, to, undefined, signal);
       await exportChanges(container, (record) => writer.add(record as ObjectRecord), {

@@ -29,6 +29,7 @@ export class ValueWriter {
   constructor(
     private readonly container: Container,
     private readonly scope: FailureScope,
+    private readonly isOwnData: boolean,
   ) {}
 
   /** Resolves when there is memory for more; the value is stored later. */
@@ -109,7 +110,7 @@ export class ValueWriter {
   /** Applies the rule for new objects: DER_INVAL for an erasure code with more shards than there are targets in service. */
   private checkFits(oid: ObjectId): void {
     const { name } = objectIdClass(oid);
-    if (!name.startsWith('EC_') || this.fitting.has(name)) return;
+    if (this.isOwnData || !name.startsWith('EC_') || this.fitting.has(name)) return;
     this.container.generateOid({ hi: 0n, lo: 1n }, objectIdType(oid), { class: name.replace(/G\w+$/, 'G1') });
     this.fitting.add(name);
   }

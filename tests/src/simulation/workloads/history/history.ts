@@ -9,13 +9,11 @@ import { Locks } from '../locks.js';
 import { pick, type Client, type Step, type Workload } from '../workload.js';
 import { fullTextOf } from './commands.js';
 import { CHUNK_BYTES, Ledger, NAMES } from './ledger.js';
-import { Owner } from './owner.js';
+import { Owner, TOO_FEW_TARGETS } from './owner.js';
 import { User } from './user.js';
 
 /** What a program may get while its container is read-only or over its quota, or when its file was replaced. */
 const DISTURBED = /^DfsError: (EBUSY|ESTALE|EDQUOT|ENOENT|EEXIST)|^DaosError: DER_BUSY/;
-/** Exclusions can leave too few ranks for a new file of the erasure-coded class. */
-const TOO_FEW_TARGETS = /^DfsError: EINVAL.* object class EC_2P1G1 needs 3 /;
 
 /** One container with its mounts. */
 interface Volume {
@@ -93,7 +91,7 @@ export class History implements Workload {
         await step();
         workedMs = startMs;
       } catch (error) {
-        if (TOO_FEW_TARGETS.test(String(error))) return;
+        if (String(error).includes(TOO_FEW_TARGETS)) return;
         if (!DISTURBED.test(String(error)) || (this.owner?.activeMs ?? 0) <= workedMs) throw error;
         this.cluster.log(`beside a command: ${String(error)}`);
       }

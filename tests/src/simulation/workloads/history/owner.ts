@@ -24,6 +24,8 @@ const NO_SPACE = /DER_(NOSPACE|QUOTA_LIMIT)/;
 const OUTCOME_UNKNOWN = 'the last step has failed';
 /** Without a remedy: the service is still serving the command's first request. */
 const STILL_BEGINNING = 'is read-only during a rollback or restore';
+/** After exclusions, the erasure-coded class takes no new files, whether from a mount or from an archive. */
+export const TOO_FEW_TARGETS = 'object class EC_2P1G1 needs 3 ';
 
 type Obstacle = keyof typeof OBSTACLES;
 
@@ -79,6 +81,7 @@ export class Owner {
   async finish(): Promise<void> {
     if (this.pending) await this.replicate('none');
     await this.replicate('none');
+    if (this.pending) throw new InvariantError('a healthy pool has refused an increment');
     for (const { epoch, files } of this.snapshots) {
       const now = textOf(await this.commands.read(this.handleOf(this.original), epoch));
       if (now !== textOf(files)) throw new InvariantError(`a snapshot has changed from ${textOf(files)} to ${now}`);
@@ -160,6 +163,7 @@ export class Owner {
       if (error instanceof InvariantError) throw error;
       this.cluster.log(`${ledger.label}: ${name} has failed: ${fullTextOf(error)}`);
       await this.insist(() => this.makeWritable(ledger));
+      if (ledger === this.standby && fullTextOf(error).includes(TOO_FEW_TARGETS)) return undefined;
       if (!OBSTACLES[obstacle]?.test(fullTextOf(error))) throw error;
       return undefined;
     } finally {
