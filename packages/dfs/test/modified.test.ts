@@ -8,6 +8,6 @@ it.each([
   ['is new, and was removed', true, { punched: 9n }],
   ['was stored, and has lost its data', true, { known: 5n }],
 ])('a file that %s conflicts with a buffered write: %s', async (_, conflicts, state) => {
-  const file = { known: 0n, size: 0n, born: 0n, punched: 0n, maxEpoch: 9n, ...state };
+  const file = { known: 0n, size: 0n, born: 0n, punched: 0n, maxEpoch: 9n, isWhole: true, ...state };
   expect(await mayBeModified({ stat: async () => file, life: async () => file }, file.known, undefined as never)).toBe(conflicts);
 });
