@@ -14,7 +14,7 @@ const log = getLogger('cont');
 /**
  * Shards of destroyed containers on ranks that were away, out of the pool, or had a faulty device when the containers were destroyed.
  * 1. The destroy records the ranks, durably, before the container's metadata goes.
- * 2. Whoever leads tells the ranks that are members of the system: when it begins to lead, and when ranks or targets come back.
+ * 2. The leader notifies the ranks that are members of the system: when it begins to lead, and when ranks or targets come back.
  * 3. What a rank has removed is crossed off. Until then no container can be made with that UUID: it would find the old data.
  */
 export class ContLeftovers {

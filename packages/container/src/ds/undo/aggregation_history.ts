@@ -7,7 +7,7 @@ import { ContTargetOp, type ContUuids } from '../target_op.js';
 import type { ServingCheck } from './serve.js';
 
 /**
- * The history by which a target may aggregate. DER_BUSY while it may hold epochs of an aborted rewrite: it would encode them anew, or
+ * The history by which a target may aggregate. DER_BUSY while it may hold epochs of an aborted rewrite: it would encode them again, or
  * merge them with the earlier state once the rewrite's snapshot is gone. That applies during the undo, and to every excluded target.
  */
 export async function aggregationHistory(xs: TargetXstream, uuids: ContUuids): Promise<ContHistory> {

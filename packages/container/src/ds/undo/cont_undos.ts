@@ -27,7 +27,7 @@ export interface AbortRequest {
 /**
  * Undoes aborted rewrites by discarding their epochs, which needs no free space.
  *
- * 1. The rewrite loses its owner, durably. No handle writes any more, and whoever leads carries out the other steps until they succeed.
+ * 1. The rewrite loses its owner, durably. No handle writes any more, and the leader carries out the other steps until they succeed.
  * 2. Rebuild stops copying, and the targets finish their writes and stop aggregating. Nothing is newer than the range then.
  * 3. The targets discard the range, and the attributes get their earlier values.
  * 4. One commit ends the rewrite, and records the range for the excluded targets. They discard it before their reintegration, and do
