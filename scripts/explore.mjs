@@ -13,7 +13,7 @@ const USAGE = `usage: npm run explore -- [--minutes N] [--seed FIRST] [SUITE...]
        npm run explore -- --list
 
 Runs the suites with random programs for new seeds, for 10 minutes or N. Each seed that fails is printed with the command that
-replays it, and joins those that the tests run every time (test/seeds.json of the package). SUITE is a name that --list prints, or
+replays it. That of a package joins those that its tests run every time (test/seeds.json). SUITE is a name that --list prints, or
 its beginning: vos, vos/aggregate.`;
 const MINUTES = 10;
 /** Leaves room for the seeds of long explorations below 2^32. */

@@ -18,13 +18,16 @@ export async function explore({ root, suites, firstSeed, endsAt, run, print, sig
   const done = { rounds: 0, seeds: 0, failures: [] };
   const isOver = () => signal?.aborted || now() >= endsAt;
 
+  // Any change of the code gives a seed of the whole system another schedule, so it would not find its bug again.
+  const keep = (suite, seed) => (suite.folder === 'tests' ? 'which needs a directed test' : `now in ${keepSeed(root, suite, seed)}`);
+
   const report = (state, seed, seeds, output) => {
     const { suite } = state;
     state.failures++;
     const replay = replayOf(suite, seed, seeds);
     done.failures.push(replay);
     print(failureIn(output));
-    if (seeds === 1) print(`FAILED ${suite.name} at seed ${seed}, now in ${keepSeed(root, suite, seed)}: ${replay}`);
+    if (seeds === 1) print(`FAILED ${suite.name} at seed ${seed}, ${keep(suite, seed)}: ${replay}`);
     else print(`FAILED ${suite.name} at seeds ${seed} to ${seed + seeds - 1}, which one is not known: ${replay}`);
   };
 

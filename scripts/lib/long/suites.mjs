@@ -24,7 +24,7 @@ export const GATE = 'gate';
 export const RULES = {
   [GATE]: {
     prefixes: [
-      'tests/simulation/saved_seeds',
+      'tests/simulation/smoke',
       'vos/metamorphic/crash',
       'vos/umem/crash',
       'rdb/sim/raft',

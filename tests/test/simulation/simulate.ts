@@ -1,17 +1,8 @@
 import { execFile } from 'node:child_process';
-import { readFileSync } from 'node:fs';
-import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
-
-import { WORKSPACE } from '../../src/commands.js';
 
 const MAIN = fileURLToPath(new URL('../../src/simulation/main.js', import.meta.url));
 export const SEED_MS_MAX = 120_000;
-
-/** The seeds that have found a bug. */
-export const SAVED_SEEDS = (JSON.parse(readFileSync(join(WORKSPACE, 'tests/test/seeds.json'), 'utf8')) as Record<string, number[]>)[
-  'simulation/system'
-]!;
 
 /** Runs the simulation in a process of its own, because it fails a seed on any unhandled rejection. */
 export function simulate(...args: string[]): Promise<{ status: unknown; lines: string[] }> {

@@ -1,9 +1,8 @@
 import { seedsOf } from '@daos/gurt/testing';
 
-import { SAVED_SEEDS, SEED_MS_MAX, expectToPass } from './simulate.js';
+import { SEED_MS_MAX, expectToPass } from './simulate.js';
 
-/** The saved seeds have files of their own, which the gate runs. */
-const SEEDS = seedsOf('simulation/system', 40).filter((seed) => process.env['DAOS_SEED'] || !SAVED_SEEDS.includes(seed));
+const SEEDS = seedsOf('simulation/system', 40);
 
 it(
   'the guarantees hold under the faults of each seed, and a seed replays exactly after others have run',
