@@ -20,7 +20,7 @@ export default {
   globalSetup: script('global_setup'),
   globalTeardown: script('shared_systems'),
   setupFilesAfterEnv: [script('setup')],
-  reporters: ['default', script('watchdog'), script('no_skips'), script('failures')],
+  reporters: ['default', script('logs'), script('watchdog'), script('no_skips'), script('failures')],
   // A limit for tests that hang. How long the others take depends on the load of the machine.
   testTimeout: 180_000,
   maxWorkers: 2,

@@ -69,14 +69,31 @@ it('fails for a skipped test with DAOS_TEST_NO_SKIPS=1, and only then', () => {
   expect(status).toBe(1);
 });
 
+it('shows log lines only for a file that fails or with D_LOG_MASK, and other output always', () => {
+  const logging = (word: string) => `import { writeSync } from 'node:fs'; import { getLogger } from '@daos/gurt';
+    it('logs', () => {
+      getLogger('vos').error(['logged', '${word}'].join());
+      writeSync(2, ['written', '${word}\\n'].join());
+      expect('${word}').toBe('good');
+    });`;
+  const { stderr } = npxJest({ 'good.test.js': logging('good'), 'bad.test.js': logging('bad') }, ['--maxWorkers=1']);
+  expect(stderr).not.toContain('logged,good');
+  expect(stderr).toContain('written,good');
+  expect(stderr).toMatch(/^Logged while .*bad\.test\.js ran:\nERR .* logged,bad$/m);
+  expect(npxJest({}, ['good.test'], { D_LOG_MASK: 'ERR' }).stderr).toContain('logged,good');
+});
+
 it('ends a run whose test blocks its thread, names the file, and kills what the test started', async () => {
   const test = `import { spawn } from 'node:child_process'; import { writeFileSync } from 'node:fs';
+    import { getLogger } from '@daos/gurt';
     it('blocks', () => {
+      getLogger('vos').error('about to block');
       writeFileSync('pids', process.pid + ' ' + spawn('sleep', ['600']).pid);
       Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0);
     });`;
   const { status, stderr } = npxJest({ 'some.test.js': test }, [], { DAOS_TEST_SILENCE_MS: '15000' });
   expect(stderr).toMatch(/^FAIL .*some\.test\.js: no test has finished for 15 s$/m);
+  expect(stderr).toMatch(/^ERR .* about to block$/m);
   expect(status).toBe(1);
   await until(() => !readFileSync(join(dir, 'pids'), 'utf8').split(' ').some(isRunning));
 });
