@@ -1,7 +1,7 @@
 import { clientMessages } from '@daos/cart';
 import { ObjectType, isDaosError, type Recx } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { daosInit, type ArrayObject, type Container, type Daos } from '../src/index.js';
 import { StandaloneSystem } from './harness/standalone_system.js';
@@ -42,7 +42,7 @@ describe('Array', () => {
 
   it('finds data and holes, chunk by chunk, as a model of the written chunks does', async () => {
     const chunk = 8;
-    await forSeeds(seedsOf('api_array', 6), async (seed) => {
+    await forSeeds(seedsOf('api_array', byTier({ quick: 1, long: 6 })), async (seed) => {
       const random = seededRandom(seed);
       const array = await byteArray(chunk);
       const stored = new Set<number>();
@@ -65,7 +65,7 @@ describe('Array', () => {
   });
 
   it('clears, punches and grows as a buffer does, within a chunk and over hundreds', async () => {
-    await forSeeds(seedsOf('api_array', 2), async (seed) => {
+    await forSeeds(seedsOf('api_array', byTier({ quick: 1, long: 2 })), async (seed) => {
       const random = seededRandom(seed);
       const array = await byteArray(4);
       // 0: a hole; 1: a stored zero

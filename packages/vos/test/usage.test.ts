@@ -1,6 +1,6 @@
 import { ObjectType, generateOid, objectClassParse, type Iod } from '@daos/common';
 import { seededRandom, systemClock } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 
 import { USAGE_PER_KEY_BYTES, usageShareOf } from '../src/usage/charges.js';
 import { HASHED, MIB, TestObject, TestPool, array, bytes, single, unitOid } from './fixture.js';
@@ -48,7 +48,7 @@ async function rowsVisited(work: () => Promise<unknown>): Promise<number> {
 }
 
 describe('the use of a container', () => {
-  it.each(seedsOf('usage', 5))('is exact after every modification (seed %d)', async (seed) => {
+  it.each(seedsOf('usage', byTier({ quick: 1, long: 5 })))('is exact after every modification (seed %d)', async (seed) => {
     const random = seededRandom(seed);
     const container = await test.newContainer();
     /** By object, dkey and akey: the size of a single value, or the indexes of an array that hold data. */

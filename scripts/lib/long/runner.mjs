@@ -5,6 +5,8 @@ import { once } from 'node:events';
 import { closeSync, existsSync, mkdirSync, openSync, readFileSync, rmSync } from 'node:fs';
 import { join } from 'node:path';
 
+import { GATE } from './suites.mjs';
+
 /**
  * @typedef {import('./suites.mjs').Suite} Suite
  *
@@ -60,6 +62,7 @@ async function runSuite({ name, files, projects }, workers, { root, logs, signal
       ...process.env,
       NODE_OPTIONS: `--experimental-vm-modules --disable-warning=ExperimentalWarning ${process.env['NODE_OPTIONS'] ?? ''}`,
       DAOS_BUILT: '1',
+      DAOS_TEST_TIER: name === GATE ? 'quick' : 'long',
       DAOS_TEST_PROJECTS: projects.join(),
       DAOS_TEST_FAILURES: failures,
     },

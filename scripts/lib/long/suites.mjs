@@ -1,6 +1,6 @@
 // @ts-check
 // The named suites of the long tests (`*.long.test.ts`). `.ci/run` runs the suite `gate`, and `.ci/release` the others.
-import { existsSync, readdirSync } from 'node:fs';
+import { existsSync, readFileSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
 /**
@@ -64,49 +64,61 @@ export const RULES = {
   local: { prefixes: ['tests/local/'], artifacts: ['node-packages'] },
   s3: { prefixes: ['tests/s3/'] },
   storage: { prefixes: ['vos/', 'rdb/'] },
+  engine: { prefixes: ['engine/', 'cart/', 'tests/secure_fabric'] },
+  management: { prefixes: ['server/', 'mgmt/', 'pool/'] },
+  client: { prefixes: ['client/', 'tests/transactions', 'tests/aggregation'] },
   tools: { prefixes: ['tests/tooling/', 'bench/', 'control/'], artifacts: ['sdk'] },
   monitoring: { prefixes: ['tests/monitoring/'] },
 };
 
-const LONG_TEST = /\.long\.test\.ts$/;
+const TEST = /(\.long)?\.test\.ts$/;
+/** A file with one of these calls does less in the gate. */
+const TIER_CALL = /\b(byTier|isLongTier)[(<]/;
 
 /**
- * Assigns every long test below `root` to one suite. Throws for a file that no suite takes, and for a prefix that takes no file.
+ * Assigns every long test below `root` to one suite, and every test that the gate reduces to a suite that runs it in full. Throws for a
+ * file that no suite takes, and for a prefix that takes no file.
  * @param {string} root
  * @param {Record<string, Rule>} [rules]
  * @returns {Suite[]}
  */
 export function suitesOf(root, rules = RULES) {
-  const prefixes = Object.values(rules)
-    .flatMap((rule) => rule.prefixes)
-    .sort((a, b) => b.length - a.length);
-  const tests = longTestsIn(root).map((test) => {
-    const prefix = prefixes.find((each) => test.name.startsWith(each));
-    if (prefix === undefined) throw new Error(`the long test ${test.name} is in no suite: add it to scripts/lib/long/suites.mjs`);
-    return { ...test, prefix };
+  const prefixes = Object.entries(rules)
+    .flatMap(([suite, rule]) => rule.prefixes.map((prefix) => ({ suite, prefix })))
+    .sort((a, b) => b.prefix.length - a.prefix.length);
+  const runs = testsIn(root).flatMap((test) => {
+    const matches = prefixes.filter(({ prefix }) => test.name.startsWith(prefix));
+    const chosen = new Set(test.isLong ? [matches[0]] : []);
+    if (test.isReduced) chosen.add(matches.find(({ suite }) => suite !== GATE));
+    return [...chosen].map((match) => {
+      if (match === undefined) throw new Error(`the long test ${test.name} is in no suite: add it to scripts/lib/long/suites.mjs`);
+      return { ...test, ...match };
+    });
   });
-  const unused = prefixes.find((prefix) => !tests.some((test) => test.prefix === prefix));
-  if (unused !== undefined) throw new Error(`no long test begins with ${unused}: correct scripts/lib/long/suites.mjs`);
+  const unused = prefixes.find(({ prefix }) => !runs.some((run) => run.prefix === prefix));
+  if (unused !== undefined) throw new Error(`no long test begins with ${unused.prefix}: correct scripts/lib/long/suites.mjs`);
   return Object.entries(rules).map(([name, rule]) => {
-    const own = tests.filter(({ prefix }) => rule.prefixes.includes(prefix));
+    const own = runs.filter(({ suite }) => suite === name);
     const projects = [...new Set(own.map(({ project }) => project))];
     return { name, files: own.map(({ file }) => file), projects, artifacts: rule.artifacts ?? [] };
   });
 }
 
-/** @type {(root: string) => { name: string, file: string, project: string }[]} */
-function longTestsIn(root) {
+/** @type {(root: string) => { name: string, file: string, project: string, isLong: boolean, isReduced: boolean }[]} */
+function testsIn(root) {
   /** @type {(directory: string, recursive?: boolean) => string[]} */
   const list = (directory, recursive = false) =>
     existsSync(join(root, directory)) ? readdirSync(join(root, directory), { recursive, encoding: 'utf8' }).sort() : [];
   const directories = [...['packages', 'apps', 'bindings'].flatMap((top) => list(top).map((name) => join(top, name))), 'tests'];
   return directories.flatMap((directory) =>
     list(join(directory, 'test'), true)
-      .filter((path) => LONG_TEST.test(path))
+      .filter((path) => TEST.test(path))
       .map((path) => ({
-        name: join(basename(directory), path.replace(LONG_TEST, '')),
+        name: join(basename(directory), path.replace(TEST, '')),
         file: join(directory, 'dist/test', path.replace(/ts$/, 'js')),
         project: `@daos/${basename(directory)}`,
+        isLong: path.endsWith('.long.test.ts'),
+        isReduced: TIER_CALL.test(readFileSync(join(root, directory, 'test', path), 'utf8')),
       })),
   );
 }

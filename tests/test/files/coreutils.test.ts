@@ -1,4 +1,4 @@
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 import { compareWithCoreutils } from './coreutils_comparison.js';
@@ -10,7 +10,7 @@ describe('daos fs, compared with coreutils', () => {
   });
   afterAll(() => temp.remove());
 
-  it.each(seedsOf('files/coreutils', 2))(
+  it.each(seedsOf('files/coreutils', byTier({ quick: 1, long: 2 })))(
     'gives the same trees and results for random commands: seed %i',
     (seed) => compareWithCoreutils(temp, seed, 40),
     180_000,

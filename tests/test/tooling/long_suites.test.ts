@@ -12,10 +12,16 @@ describe('npm run test:long', () => {
   const listed = (...args: string[]) =>
     execFileSync(process.execPath, [SCRIPT, '--list', ...args], { encoding: 'utf8' }).match(/(?<=^ {2}).*/gm) ?? [];
 
-  it('has every long test either in the gate or in one other suite', () => {
+  it('runs every long test, and every test that the gate reduces, in full in exactly one suite', () => {
     const find = ['packages', 'apps', 'bindings', 'tests', '-name', 'node_modules', '-prune', '-o', '-name', '*.long.test.js', '-print'];
     const compiled = execFileSync('find', find, { cwd: WORKSPACE, encoding: 'utf8' }).trim().split('\n');
-    expect([...listed('gate'), ...listed('--without-gate')].sort()).toEqual(compiled.sort());
+    const search = ['-rlE', '--include=*.ts', '--exclude-dir=dist', '--exclude=tier.ts', '(byTier|isLongTier)[(<]', ...find.slice(0, 4)];
+    const reduced = execFileSync('grep', search, { cwd: WORKSPACE, encoding: 'utf8' })
+      .trim()
+      .split('\n')
+      .map((source) => source.replace(/\/test\/(.*)ts$/, '/dist/test/$1js'));
+    const inFull = [...listed('gate').filter((file) => !reduced.includes(file)), ...listed('--without-gate')];
+    expect(inFull.sort()).toEqual([...new Set([...compiled, ...reduced])].sort());
   });
 
   it('refuses an unknown suite, and names the known ones', () => {

@@ -1,6 +1,6 @@
 import { DaosError, EPOCH_MAX, IodType, isDaosError, type Epoch, type Iod, type UnitOid } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 import { vosShardExport, vosShardImport, type VosContainer, type VosExported } from '@daos/vos';
 import { vosDkeyDiscard, vosShardOverwrite } from '@daos/vos/internal';
 
@@ -157,30 +157,32 @@ describe('merging the shards of a dkey', () => {
     await group.remove();
   }
 
-  it.each([...seedsOf('ec/merge', 16), 78])('gives images of different moments a whole version or an error (seed %i)', (seed) =>
-    withGroup(seed, ['EC_2P1G1', 'EC_2P2G1', 'EC_2P1G1', 'EC_4P2G1'], async (group, random) => {
-      const { groupSize, allowedFailures } = group.obj.objectClass;
-      const shards = Array.from({ length: groupSize }, (_, shard) => shard);
-      const ends: number[] = [];
-      for (let phases = 2 + random.below(groupSize - 1); phases > 0; phases--) {
-        for (let count = random.below(4); count > 0; count--) await group.modify();
-        if (random.below(3) === 0) await group.aggregate();
-        ends.push(group.states.length - 1);
-        if (phases > 1) await group.takeImage(shards.splice(random.below(shards.length), 1)[0] as number);
-      }
-      await group.restore();
-      await group.merge(false, random.below(3)).catch((error: unknown) => expect(isDaosError(error, 'CANCELED')).toBe(true));
-      const { isLost } = await group.merge(false);
-      expect(await group.merge(false)).toMatchObject({ isLost, changed: [] });
-      const isTolerated = (ends[allowedFailures] ?? ends.at(-1)) === ends.at(-1);
-      if (isLost) {
-        expect([isTolerated, group.log.includes('aggregate')]).toEqual([false, true]);
-        return expect(dcObjVerify(group.obj)).rejects.toThrow(/CSUM|DATA_LOSS/);
-      }
-      const allowed = group.states.slice(isTolerated ? -1 : ends[0]);
-      for (const [akey, value] of (await group.read()).entries()) expect(allowed.map((state) => state[akey])).toContain(value);
-      await dcObjVerify(group.obj);
-    }),
+  it.each([...seedsOf('ec/merge', byTier({ quick: 4, long: 16 })), 78])(
+    'gives images of different moments a whole version or an error (seed %i)',
+    (seed) =>
+      withGroup(seed, ['EC_2P1G1', 'EC_2P2G1', 'EC_2P1G1', 'EC_4P2G1'], async (group, random) => {
+        const { groupSize, allowedFailures } = group.obj.objectClass;
+        const shards = Array.from({ length: groupSize }, (_, shard) => shard);
+        const ends: number[] = [];
+        for (let phases = 2 + random.below(groupSize - 1); phases > 0; phases--) {
+          for (let count = random.below(4); count > 0; count--) await group.modify();
+          if (random.below(3) === 0) await group.aggregate();
+          ends.push(group.states.length - 1);
+          if (phases > 1) await group.takeImage(shards.splice(random.below(shards.length), 1)[0] as number);
+        }
+        await group.restore();
+        await group.merge(false, random.below(3)).catch((error: unknown) => expect(isDaosError(error, 'CANCELED')).toBe(true));
+        const { isLost } = await group.merge(false);
+        expect(await group.merge(false)).toMatchObject({ isLost, changed: [] });
+        const isTolerated = (ends[allowedFailures] ?? ends.at(-1)) === ends.at(-1);
+        if (isLost) {
+          expect([isTolerated, group.log.includes('aggregate')]).toEqual([false, true]);
+          return expect(dcObjVerify(group.obj)).rejects.toThrow(/CSUM|DATA_LOSS/);
+        }
+        const allowed = group.states.slice(isTolerated ? -1 : ends[0]);
+        for (const [akey, value] of (await group.read()).entries()) expect(allowed.map((state) => state[akey])).toContain(value);
+        await dcObjVerify(group.obj);
+      }),
   );
 
   it.each([
@@ -251,18 +253,20 @@ describe('merging the shards of a dkey', () => {
     );
   });
 
-  it.each(seedsOf('ec/merge', 8))('repairs a shard that has missed some modifications and received later ones (seed %i)', (seed) =>
-    withGroup(seed, ['EC_2P1G1', 'RP_2G1', 'EC_2P2G1', 'RP_3G1'], async (group, random) => {
-      const shard = random.below(group.obj.objectClass.groupSize);
-      for (let step = 0; step < 6; step++) {
-        if (step === 2) await group.takeImage(shard);
-        if (step === 4) await group.restore();
-        await group.modify();
-      }
-      const { isLost, changed } = await group.merge(true);
-      expect([isLost, changed.filter((one) => one !== shard), await group.read()]).toEqual([false, [], group.states.at(-1)]);
-      expect(await group.merge(true)).toMatchObject({ changed: [] });
-      await dcObjVerify(group.obj);
-    }),
+  it.each(seedsOf('ec/merge', byTier({ quick: 4, long: 8 })))(
+    'repairs a shard that has missed some modifications and received later ones (seed %i)',
+    (seed) =>
+      withGroup(seed, ['EC_2P1G1', 'RP_2G1', 'EC_2P2G1', 'RP_3G1'], async (group, random) => {
+        const shard = random.below(group.obj.objectClass.groupSize);
+        for (let step = 0; step < 6; step++) {
+          if (step === 2) await group.takeImage(shard);
+          if (step === 4) await group.restore();
+          await group.modify();
+        }
+        const { isLost, changed } = await group.merge(true);
+        expect([isLost, changed.filter((one) => one !== shard), await group.read()]).toEqual([false, [], group.states.at(-1)]);
+        expect(await group.merge(true)).toMatchObject({ changed: [] });
+        await dcObjVerify(group.obj);
+      }),
   );
 });

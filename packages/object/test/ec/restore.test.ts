@@ -1,6 +1,6 @@
 import { IodType, type Epoch, type Iod, type Recx } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { erasureCodeOf } from '../../src/ec/code.js';
 import { splitValues } from '../../src/ec/split.js';
@@ -98,7 +98,7 @@ class History {
 
 describe('a lost shard of an erasure-coded object', () => {
   it('is made again so that it answers as before at every epoch, by any shards that are enough', async () => {
-    await forSeeds(seedsOf('ec/restore', 100), (seed) => {
+    await forSeeds(seedsOf('ec/restore', byTier({ quick: 15, long: 100 })), (seed) => {
       const history = new History(seed);
       const { dataCells, parityCells } = history.stripes.shape;
       const lost = history.cells(1 + history.below(parityCells));

@@ -1,4 +1,5 @@
 import { seededRandom } from '@daos/gurt';
+import { byTier } from '@daos/gurt/testing';
 import { Simulation, generateFaults, runSeeds, seedsTimeoutMs, type Scenario } from '@daos/simulation';
 
 import { GRANT_MS } from '../../src/ds/lease/terms.js';
@@ -40,7 +41,7 @@ describe('leases, simulated', () => {
   it(
     'end before the pool writes under a newer map, and return after every fault',
     async () => {
-      await runSeeds({ scenario, seeds: 20 });
+      await runSeeds({ scenario, seeds: byTier({ quick: 3, long: 20 }) });
     },
     seedsTimeoutMs(),
   );

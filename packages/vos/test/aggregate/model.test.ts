@@ -1,13 +1,13 @@
 import { iodChecksums, ChecksumType, type Epoch } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 
 import { AggregateFlag, type KeyFlavours } from '../../src/index.js';
 import { HASHED, UINT64, array, bytes, number64, single, unitOid } from '../fixture.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 import { Rig } from './rig.js';
 
-const SEEDS = seedsOf('aggregate/model', 4, VOS_VARIABLES);
+const SEEDS = seedsOf('aggregate/model', byTier({ quick: 1, long: 4 }), VOS_VARIABLES);
 const EPOCHS = 60;
 
 /** Random updates and punches, then aggregations and discards with random pauses between slices. */

@@ -2,7 +2,7 @@ import { join } from 'node:path';
 
 import { isDaosError, uuidGenerate, type Epoch } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 
 import { AggregateFlag, DtxHandle, LayoutVersion, vosPoolUpgradeLayout, type DtxId, type VosContainer } from '../../src/index.js';
 import { vosChangesBackfill, vosTracksChanges, vosUndo } from '../../src/internal.js';
@@ -123,7 +123,7 @@ class Twins {
 }
 
 describe.each(['new', 'upgraded'])('the change log of a shard that is %s', (kind) => {
-  const seeds = seedsOf('changes/model', 4, VOS_VARIABLES);
+  const seeds = seedsOf('changes/model', byTier({ quick: 1, long: 4 }), VOS_VARIABLES);
 
   it.each(seeds)('omits no change, and leads aggregation to all that a scan reclaims: DAOS_SEED=%d', async (seed) => {
     const random = seededRandom(seed);
@@ -170,7 +170,7 @@ describe.each(['new', 'upgraded'])('the change log of a shard that is %s', (kind
   });
 });
 
-it.each(seedsOf('changes/undo', 3, VOS_VARIABLES))(
+it.each(seedsOf('changes/undo', byTier({ quick: 1, long: 3 }), VOS_VARIABLES))(
   'an undo leaves no trace, and a late repetition changes nothing: DAOS_SEED=%d',
   async (seed) => {
     const test = await TestPool.create({ nvmeBytes: 0 });

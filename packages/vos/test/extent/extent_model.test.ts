@@ -1,10 +1,10 @@
 import { seededRandom } from '@daos/gurt';
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { VOS_VARIABLES } from '../seed_variables.js';
 import { ExtentProgram } from './extent_program.js';
 
-const SEEDS = seedsOf('extent/extent_model', 150, VOS_VARIABLES);
+const SEEDS = seedsOf('extent/extent_model', byTier({ quick: 20, long: 150 }), VOS_VARIABLES);
 const STEPS = 25;
 
 function run(seed: number, isSpilled: boolean): void {

@@ -1,6 +1,6 @@
 import { uuidGenerate, type Uuid } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 
 import { stateOf } from '../../src/container.js';
 import { IncarnationLog } from '../../src/ilog/incarnation_log.js';
@@ -107,42 +107,45 @@ describe('a key that is created and punched repeatedly', () => {
   });
 });
 
-it.each(seedsOf('ilog/segments', 20))('a log reads back from its head and segments after random changes (seed %d)', (seed) => {
-  const random = seededRandom(seed);
-  const stored = new Map<number, Uint8Array>();
-  const store = {
-    put: (ordinal: number, bytes: Uint8Array) => void stored.set(ordinal, bytes),
-    remove: (ordinal: number) => void stored.delete(ordinal),
-  };
-  let log = new IncarnationLog();
-  for (let step = 0; step < 300; step++) {
-    for (let changes = 1 + random.below(3); changes > 0; changes--) {
-      const at = random.below(log.count || 1);
-      const entry = log.count > 0 ? log.entry(at) : undefined;
-      const write = {
-        epoch: BigInt(1 + random.below(60)),
-        minor: 1 + random.below(3),
-        isPunch: random.below(2) === 0,
-        owner: random.below(3),
-      };
-      const choice = entry ? random.below(7) : 6;
-      if (choice === 0) log.removeAt(at);
-      else if (choice === 1) log.removeAt(log.count - 1);
-      else if (choice === 2) log.dropPunch(entry!.epoch);
-      else if (choice === 3 && entry!.owner > 0) log.persist(entry!.epoch, entry!.owner);
-      else if (choice === 4) log.merge({ epoch: write.epoch, owner: 0, updateMinor: write.minor, punchMinor: random.below(4) });
-      else if (log.mayWrite(write)) log.write(write);
+it.each(seedsOf('ilog/segments', byTier({ quick: 2, long: 20 })))(
+  'a log reads back from its head and segments after random changes (seed %d)',
+  (seed) => {
+    const random = seededRandom(seed);
+    const stored = new Map<number, Uint8Array>();
+    const store = {
+      put: (ordinal: number, bytes: Uint8Array) => void stored.set(ordinal, bytes),
+      remove: (ordinal: number) => void stored.delete(ordinal),
+    };
+    let log = new IncarnationLog();
+    for (let step = 0; step < 300; step++) {
+      for (let changes = 1 + random.below(3); changes > 0; changes--) {
+        const at = random.below(log.count || 1);
+        const entry = log.count > 0 ? log.entry(at) : undefined;
+        const write = {
+          epoch: BigInt(1 + random.below(60)),
+          minor: 1 + random.below(3),
+          isPunch: random.below(2) === 0,
+          owner: random.below(3),
+        };
+        const choice = entry ? random.below(7) : 6;
+        if (choice === 0) log.removeAt(at);
+        else if (choice === 1) log.removeAt(log.count - 1);
+        else if (choice === 2) log.dropPunch(entry!.epoch);
+        else if (choice === 3 && entry!.owner > 0) log.persist(entry!.epoch, entry!.owner);
+        else if (choice === 4) log.merge({ epoch: write.epoch, owner: 0, updateMinor: write.minor, punchMinor: random.below(4) });
+        else if (log.mayWrite(write)) log.write(write);
+      }
+      const entriesEach = 1 + random.below(3);
+      if (log.needsSegments(entriesEach)) log.storeSegments(store, entriesEach);
+      const head = new Uint8Array(log.encodedBytes);
+      log.encode(viewOf(head), 0);
+      const segments = Array.from({ length: stored.size }, (_, ordinal) => stored.get(ordinal)!);
+      const read = IncarnationLog.decode(head, 0, log.countField, viewOf(head), segments);
+      const isPlain = log.count > 0 && log.entries().every(({ owner, punchMinor }) => owner === 0 && punchMinor === 0);
+      expect([read.entries(), read.isPlainAt(99n), log.isPlainAt(99n)]).toEqual([log.entries(), isPlain, isPlain]);
+      expect(IncarnationLog.newestEpoch(viewOf(head), 0, log.countField)).toBe(log.entries().at(-1)?.epoch);
+      expect(stored.size > 0).toBe(IncarnationLog.isSegmented(log.countField));
+      if (random.below(4) === 0) log = read;
     }
-    const entriesEach = 1 + random.below(3);
-    if (log.needsSegments(entriesEach)) log.storeSegments(store, entriesEach);
-    const head = new Uint8Array(log.encodedBytes);
-    log.encode(viewOf(head), 0);
-    const segments = Array.from({ length: stored.size }, (_, ordinal) => stored.get(ordinal)!);
-    const read = IncarnationLog.decode(head, 0, log.countField, viewOf(head), segments);
-    const isPlain = log.count > 0 && log.entries().every(({ owner, punchMinor }) => owner === 0 && punchMinor === 0);
-    expect([read.entries(), read.isPlainAt(99n), log.isPlainAt(99n)]).toEqual([log.entries(), isPlain, isPlain]);
-    expect(IncarnationLog.newestEpoch(viewOf(head), 0, log.countField)).toBe(log.entries().at(-1)?.epoch);
-    expect(stored.size > 0).toBe(IncarnationLog.isSegmented(log.countField));
-    if (random.below(4) === 0) log = read;
-  }
-});
+  },
+);

@@ -1,12 +1,12 @@
 import { seededRandom } from '@daos/gurt';
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { Rig } from '../aggregate/rig.js';
 import { TestPool } from '../fixture.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 import { Copies } from './copies.js';
 
-const SEEDS = seedsOf('migrate/beside', 12, VOS_VARIABLES);
+const SEEDS = seedsOf('migrate/beside', byTier({ quick: 2, long: 12 }), VOS_VARIABLES);
 const STEPS_MAX = 40;
 
 async function fill(test: TestPool, seed: number): Promise<void> {

@@ -1,5 +1,5 @@
 import { seededRandom } from '@daos/gurt';
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { vosShardExport, vosShardImport, type VosContainer } from '../../src/index.js';
 import { MIB, TestPool, unitOid } from '../fixture.js';
@@ -8,7 +8,7 @@ import { Program } from '../metamorphic/program.js';
 import { observeValues } from '../metamorphic/reads.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 
-const SEEDS = seedsOf('migrate/programs', 8, VOS_VARIABLES);
+const SEEDS = seedsOf('migrate/programs', byTier({ quick: 2, long: 8 }), VOS_VARIABLES);
 const STEPS = 120;
 const PART_BYTES_MAX = 3000;
 const EPOCHS_MAX = 12;

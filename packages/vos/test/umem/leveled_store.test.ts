@@ -1,5 +1,5 @@
 import { seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 
 import { IndexKey } from '../../src/layout/index_key.js';
 import { Space } from '../../src/layout/spaces.js';
@@ -17,45 +17,48 @@ const allDkeys = (store: LmdbStore): string[] =>
   shown(new StoreSeek(store).range(new IndexKey().space(Space.DKEY), new IndexKey().space(Space.DKEY + 1), false, Infinity));
 
 describe('an index with levels', () => {
-  it.each(seedsOf('umem/leveled_store', 8))('reads as one without, while it grows, shrinks and is reopened (seed %d)', async (seed) => {
-    const random = seededRandom(seed);
-    const [plain, below] = [new MemoryStore(), new MemoryStore()];
-    const keyOf = (n: number): IndexKey => dkey(n, Math.floor(n / 30));
-    const open = () => new LeveledStore(new CheckedStore(below, 'memory'), 1);
-    let store = open();
-    let depthMax = 0;
-    for (let round = 0; round < 90; round++) {
-      const removals = round < 30 ? 0 : round < 50 ? 5 : 10;
-      const numbers = round < 80 ? Array.from({ length: 30 }, () => random.below(600)) : Array.from({ length: 600 }, (_, n) => n);
-      const changes = [...new Set(numbers)].map((n) => ({ n, isRemoval: random.below(10) < removals }));
-      for (const each of [plain, store]) {
-        await each.batch(() => {
-          for (const { n, isRemoval } of changes) {
-            if (isRemoval) each.remove(keyOf(n));
-            else each.put(keyOf(n), Uint8Array.of(round, n));
-          }
-        });
-      }
-      await store.merge(random.below(60), 1 + random.below(4));
-      if (random.below(5) === 0) store = open();
-      if (random.below(3) === 0) await verify(store);
-      if (round > 20 && random.below(4) === 0) await store.mergeIntoBase(1 + random.below(400));
-      depthMax = Math.max(depthMax, ...levelsOf(below));
+  it.each(seedsOf('umem/leveled_store', byTier({ quick: 1, long: 8 })))(
+    'reads as one without, while it grows, shrinks and is reopened (seed %d)',
+    async (seed) => {
+      const random = seededRandom(seed);
+      const [plain, below] = [new MemoryStore(), new MemoryStore()];
+      const keyOf = (n: number): IndexKey => dkey(n, Math.floor(n / 30));
+      const open = () => new LeveledStore(new CheckedStore(below, 'memory'), 1);
+      let store = open();
+      let depthMax = 0;
+      for (let round = 0; round < 90; round++) {
+        const removals = round < 30 ? 0 : round < 50 ? 5 : 10;
+        const numbers = round < 80 ? Array.from({ length: 30 }, () => random.below(600)) : Array.from({ length: 600 }, (_, n) => n);
+        const changes = [...new Set(numbers)].map((n) => ({ n, isRemoval: random.below(10) < removals }));
+        for (const each of [plain, store]) {
+          await each.batch(() => {
+            for (const { n, isRemoval } of changes) {
+              if (isRemoval) each.remove(keyOf(n));
+              else each.put(keyOf(n), Uint8Array.of(round, n));
+            }
+          });
+        }
+        await store.merge(random.below(60), 1 + random.below(4));
+        if (random.below(5) === 0) store = open();
+        if (random.below(3) === 0) await verify(store);
+        if (round > 20 && random.below(4) === 0) await store.mergeIntoBase(1 + random.below(400));
+        depthMax = Math.max(depthMax, ...levelsOf(below));
 
-      expect(allDkeys(store)).toEqual(allDkeys(plain));
-      const [from, to] = [random.below(600), random.below(600)].sort((a, b) => a - b).map(keyOf) as [IndexKey, IndexKey];
-      const [isReverse, limit] = [random.below(2) === 0, 1 + random.below(40)];
-      const read = (each: LmdbStore) => {
-        const seek = new StoreSeek(each);
-        const values = changes.map(({ n }) => hex(each.getBinaryFast(keyOf(n))));
-        const object = shown(seek.range(...dkeysOf(round % 20), isReverse, limit));
-        return [object, shown(seek.range(from, to, isReverse, limit)), hex(seek.findLast(from, to)?.key), values];
-      };
-      expect(read(store)).toEqual(read(plain));
-    }
-    expect(depthMax).toBeGreaterThan(4);
-    expect(levelsOf(below)).toEqual([]);
-  });
+        expect(allDkeys(store)).toEqual(allDkeys(plain));
+        const [from, to] = [random.below(600), random.below(600)].sort((a, b) => a - b).map(keyOf) as [IndexKey, IndexKey];
+        const [isReverse, limit] = [random.below(2) === 0, 1 + random.below(40)];
+        const read = (each: LmdbStore) => {
+          const seek = new StoreSeek(each);
+          const values = changes.map(({ n }) => hex(each.getBinaryFast(keyOf(n))));
+          const object = shown(seek.range(...dkeysOf(round % 20), isReverse, limit));
+          return [object, shown(seek.range(from, to, isReverse, limit)), hex(seek.findLast(from, to)?.key), values];
+        };
+        expect(read(store)).toEqual(read(plain));
+      }
+      expect(depthMax).toBeGreaterThan(4);
+      expect(levelsOf(below)).toEqual([]);
+    },
+  );
 
   it('modifies about as many pages per new key with 16,384 keys as with 2,048, unlike one without levels', async () => {
     const [CHECKPOINT_KEYS, PAGE_ROWS] = [64, 32];
