@@ -135,8 +135,7 @@ export class Discard {
       if (!(head instanceof ObjectHead) || !isIn(work.range, head.maxWrite)) return;
       collapse(head.log, CollapseMode.DISCARD, work.range, NO_PUNCH, work.view);
       // It is the modification time of a file.
-      head.maxWrite = new LastWrites().at(container.store, head, work.range.lo - 1n);
-      container.heads.modified(head);
+      this.lowerMaxWrite(head, new LastWrites().at(container.store, head, work.range.lo - 1n));
       if (head.log.count === 0) removeIfEmpty(container, path.keys);
     });
   }
@@ -180,7 +179,7 @@ export class Discard {
     if (now.log.version !== version) container.heads.modified(now);
     // what a transaction is writing right now stays
     if (now.log.entries().some(({ epoch }) => isIn(range, epoch))) isBusy = true;
-    if (now instanceof ObjectHead && !isBusy && !spares && isIn(range, now.maxWrite)) this.lowerMaxWrite(now);
+    if (now instanceof ObjectHead && !isBusy && !spares) this.lowerMaxWrite(now, range.lo > 0n ? range.lo - 1n : 0n);
     if (now.log.count === 0 && !isBusy) removeIfEmpty(container, path.keys);
     const first = now.log.entries().find(({ epoch, updateMinor, punchMinor }) => epoch > range.hi && updateMinor > punchMinor);
     return { isBusy, first: first && first.epoch < until ? { epoch: first.epoch, minor: first.updateMinor } : undefined };
@@ -195,9 +194,11 @@ export class Discard {
     return true;
   }
 
-  private lowerMaxWrite(object: ObjectHead): void {
-    const { lo } = this.work.range;
-    object.maxWrite = lo > 0n ? lo - 1n : 0n;
+  private lowerMaxWrite(object: ObjectHead, to: Epoch): void {
+    const { range } = this.work;
+    if (!isIn(range, object.maxWrite) && !isIn(range, object.maxCommitted)) return;
+    if (isIn(range, object.maxCommitted)) object.maxCommitted = to;
+    if (isIn(range, object.maxWrite)) object.maxWrite = to > object.maxCommitted ? to : object.maxCommitted;
     this.container.heads.modified(object);
   }
 

@@ -10,6 +10,7 @@ import { dtxUuidBytes } from './dtx_id.js';
  * u64 | oid hi u64, lo u64, shard u32, layout u16 | dkey hash u64 | owner u32 | pool map version u32 | membership:
  * flags u32, targets u32, groups u32, length u32, bytes | records u32, each: kind u8 | key length u16 | key | epoch
  * u64 | minor u16 | extents: lo u64, hi u64. Format 2 has a staged update behind that (`staged_updates.ts`).
+ * A log record of epoch 0 names a modified object; for releases before 0.7.0, it is an entry that is gone.
  */
 const MAGIC = 0x14130a2b;
 const FORMAT = 1;
@@ -26,7 +27,8 @@ const NO_UUID = new Uint8Array(16);
 
 /** The result is lent until the next call. */
 export function activeEncode(dtx: ActiveDtx): Uint8Array {
-  const { membership, records, staged } = dtx;
+  const { membership, staged } = dtx;
+  const records = dtx.records.concat(dtx.objects.map((place) => ({ kind: 'log', place, epoch: 0n, minor: 0, lo: 0n, hi: 0n })));
   let length = FIXED_BYTES + membership.bytes.length + 4 + (staged?.length ?? 0);
   for (const record of records) length += recordBytes(record);
   const bytes = length <= SCRATCH.length ? SCRATCH : new Uint8Array(length);
@@ -127,7 +129,9 @@ function decodeRecord(dtx: ActiveDtx, bytes: Uint8Array, view: DataView, start: 
   const at = start + 3 + keyBytes;
   const lo = isExtent ? view.getBigUint64(at + 10) : 0n;
   const hi = isExtent ? view.getBigUint64(at + 18) : 0n;
-  dtx.records.push({ kind, place: { indexKey }, epoch: view.getBigUint64(at), minor: view.getUint16(at + 8), lo, hi });
+  const epoch = view.getBigUint64(at);
+  if (kind === 'log' && epoch === 0n) dtx.objects.push({ indexKey });
+  else dtx.records.push({ kind, place: { indexKey }, epoch, minor: view.getUint16(at + 8), lo, hi });
   return end;
 }
 

@@ -58,6 +58,8 @@ export class ActiveDtx {
   state: DtxState = DtxState.INITED;
   flags: number;
   records: DtxRecord[] = [];
+  /** The heads of the objects that it has modified. */
+  readonly objects: HeadPlace[] = [];
   /** See `staged_updates.ts`. */
   staged: Uint8Array | undefined;
   /** Its row in the index has to be written. */

@@ -2,6 +2,8 @@ import { DaosError, MURMUR_SEED_DKEY, murmur64BigInt, type Epoch, type EpochRang
 import { COSTLY_ASSERTS, IntChains, IntMap, assert, intKeyOf } from '@daos/gurt';
 
 import type { ChangeLog } from '../changes/change_log.js';
+import { compareBytes } from '../layout/bytes.js';
+import type { ObjectHead } from '../layout/head.js';
 import type { Store } from '../store.js';
 import type { Meter } from '../usage/meter.js';
 import { ActiveDtx, DtxFlag, DtxState, type DtxIdentity, type DtxRecord } from './active_dtx.js';
@@ -234,6 +236,22 @@ export class DtxTable implements OpenTransactions {
     this.rows.changed(dtx);
   }
 
+  recordObject(owner: number, object: ObjectHead): void {
+    const dtx = this.owners.get(owner);
+    if (!dtx) throw new Error(`transaction ${owner} is not open`);
+    if (dtx.objects.at(-1) === object) return;
+    dtx.objects.push(object);
+    this.rows.changed(dtx);
+  }
+
+  /** The epoch of an object's last modification that was not aborted. */
+  lastWriteOf({ maxWrite, maxCommitted, indexKey }: ObjectHead): Epoch {
+    if (maxCommitted === maxWrite) return maxWrite;
+    const newer = this.owners.values().filter(({ epoch }) => epoch > maxCommitted && epoch <= maxWrite);
+    newer.sort((a, b) => Number(b.epoch - a.epoch));
+    return newer.find(({ objects }) => objects.some((place) => compareBytes(place.indexKey, indexKey) === 0))?.epoch ?? maxCommitted;
+  }
+
   /** A modification was applied; the last one prepares the transaction, or commits it when it is alone. */
   finish(handle: DtxHandle): void {
     handle.countMade();
@@ -270,7 +288,7 @@ export class DtxTable implements OpenTransactions {
     const dtx = this.owners.get(handle.owner);
     if (!dtx) return;
     this.store.umem.touch();
-    if (isCommitted) for (const record of dtx.records) this.written.settle(dtx, record);
+    if (isCommitted) this.written.settleAll(dtx);
     else this.takeBack(dtx);
     this.drop(dtx);
     handle.owner = 0;
@@ -313,7 +331,7 @@ export class DtxTable implements OpenTransactions {
     const dtx = this.find(id);
     if (!dtx?.isPrepared || dtx.state === DtxState.ABORTED) return;
     this.store.umem.touch();
-    for (const record of dtx.records) this.written.settle(dtx, record);
+    this.written.settleAll(dtx);
     this.drop(dtx);
   }
 
@@ -423,11 +441,12 @@ export class DtxTable implements OpenTransactions {
   private decide(dtx: ActiveDtx, keepsEntry: boolean): void {
     assert(dtx.isPrepared, 'only a prepared transaction commits');
     if (COSTLY_ASSERTS) assert(!this.committed.has(dtx.id), 'at most one try of a transaction commits');
-    for (const record of dtx.records) this.written.settle(dtx, record);
+    this.written.settleAll(dtx);
     this.committed.add(dtx.id, dtx.epoch);
     if (keepsEntry) {
       dtx.flags |= DtxFlag.PARTIAL_COMMITTED;
       dtx.records = [];
+      dtx.objects.length = 0
       this.holds.release(dtx.owner);
       this.rows.changed(dtx);
     } else this.drop(dtx);

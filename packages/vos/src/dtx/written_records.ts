@@ -1,6 +1,6 @@
 import { DaosError } from '@daos/common';
 
-import { AkeyHead, type AkeyPath, type Head, type KeyPath } from '../layout/head.js';
+import { AkeyHead, ObjectHead, type AkeyPath, type Head, type KeyPath } from '../layout/head.js';
 import type { Store } from '../store.js';
 import type { Meter } from '../usage/meter.js';
 import type { ActiveDtx, DtxRecord } from './active_dtx.js';
@@ -13,7 +13,16 @@ export class WrittenRecords {
   ) {}
 
   /** What the transaction wrote counts for everybody. What was discarded meanwhile is not there any more. */
-  settle(dtx: ActiveDtx, record: DtxRecord): void {
+  settleAll(dtx: ActiveDtx): void {
+    const { heads } = this.store;
+    for (const record of dtx.records) this.settle(dtx, record);
+    for (const place of dtx.objects) {
+      const object = heads.current(place);
+      if (object instanceof ObjectHead && dtx.epoch <= object.maxWrite && object.wrote(dtx.epoch)) heads.modified(object);
+    }
+  }
+
+  private settle(dtx: ActiveDtx, record: DtxRecord): void {
     const { heads, singles, extents } = this.store;
     const head = heads.current(record.place);
     if (!head) return;

@@ -58,6 +58,7 @@ export function lastOf({ object, dkey, akey }: KeyPath): Head {
 /**
  * Stored as: no u48 | highest write epoch u64 | log entries u32 | log | epoch of the last synchronization u64 | used bytes f64 | stored
  * bytes f64. Releases before 0.5.0 ignore the last two, and end the row behind the log or the epoch: what is missing is 0.
+ * The highest committed epoch u64 follows only if it is not the highest write epoch; releases before 0.7.0 ignore it.
  */
 const OBJECT_FIXED_BYTES = 18;
 /** Where the highest epoch of a stored object's modifications stands. */
@@ -65,10 +66,13 @@ export const OBJECT_MAX_WRITE_AT = 6;
 export const OBJECT_LOG_COUNT_AT = 14;
 const SYNC_BYTES = 8;
 const TALLY_BYTES = 16;
+const COMMITTED_BYTES = 8;
 
 export class ObjectHead extends Head {
-  /** Highest epoch of any modification of the object. */
+  /** Highest epoch of any modification of the object, even of an aborted one. */
   maxWrite: Epoch = 0n;
+  /** Highest epoch of a committed one; at most `maxWrite`. */
+  maxCommitted: Epoch = 0n;
   /** Transactions at or below it are all decided. */
   sync: Epoch = 0n;
   /** Caches `usageShareOf`; 0 until an update needs it. Not stored. */
@@ -88,11 +92,21 @@ export class ObjectHead extends Head {
       head.usedBytes = view.getFloat64(end + SYNC_BYTES);
       head.storedBytes = view.getFloat64(end + SYNC_BYTES + 8);
     }
+    const committedAt = end + SYNC_BYTES + TALLY_BYTES;
+    head.maxCommitted = bytes.length >= committedAt + COMMITTED_BYTES ? view.getBigUint64(committedAt) : head.maxWrite;
     return head;
   }
 
+  /** Notes a modification. Returns whether that has changed the head. */
+  wrote(epoch: Epoch, isCommitted = true): boolean {
+    if (epoch <= (isCommitted ? this.maxCommitted : this.maxWrite)) return false;
+    if (epoch > this.maxWrite) this.maxWrite = epoch;
+    if (isCommitted) this.maxCommitted = epoch;
+    return true;
+  }
+
   override get encodedBytes(): number {
-    return OBJECT_FIXED_BYTES + this.log.encodedBytes + SYNC_BYTES + TALLY_BYTES;
+    return OBJECT_FIXED_BYTES + this.log.encodedBytes + SYNC_BYTES + TALLY_BYTES + (this.maxCommitted < this.maxWrite ? COMMITTED_BYTES : 0);
   }
 
   override encode(_into: Uint8Array, view: DataView): void {
@@ -103,6 +117,7 @@ export class ObjectHead extends Head {
     view.setBigUint64(end, this.sync);
     view.setFloat64(end + SYNC_BYTES, this.usedBytes);
     view.setFloat64(end + SYNC_BYTES + 8, this.storedBytes);
+    if (this.maxCommitted < this.maxWrite) view.setBigUint64(end + SYNC_BYTES + TALLY_BYTES, this.maxCommitted);
   }
 }
 

@@ -103,7 +103,7 @@ class Export {
     heads.writeBack();
     const object = heads.findObject(no, oid);
     if (!object) return { rows: EMPTY, data: [], records: 0, bytes: 0 };
-    const { maxWrite } = object;
+    const maxWrite = this.container.dtx.lastWriteOf(object);
     const log = copyLog(object.log, epr.lo, epr.hi, this.counts);
     for (const { owner } of log.entries) this.writeDoubt(owner);
     this.writer.object(flavours, maxWrite <= epr.hi ? maxWrite : 0n, log);

@@ -353,10 +353,7 @@ class Import {
   private end(): void {
     const { object, container, newest, oldest } = this;
     if (!object) return;
-    if (newest > object.maxWrite) {
-      object.maxWrite = newest;
-      container.heads.modified(object);
-    }
+    if (object.wrote(newest)) container.heads.modified(object);
     container.wrote(newest);
     if (oldest !== undefined) container.cameIn(oldest);
     this.object = undefined;

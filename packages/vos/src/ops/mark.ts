@@ -29,7 +29,7 @@ export function markCorruption(container: Container, request: VosMarkCorruption)
     object = heads.newObject(container.no, oid);
     container.objectMade();
   }
-  if (epoch > object.maxWrite) object.maxWrite = epoch;
+  object.wrote(epoch);
   container.ledger.mark(object);
   create(object, epoch);
   const marked: Head[] = [];

@@ -268,7 +268,7 @@ export class Punch {
   private touched(object: ObjectHead): ObjectHead {
     const { epoch } = this.scope;
     this.container.wrote(epoch);
-    if (epoch > object.maxWrite) object.maxWrite = epoch;
+    this.scope.stamp(object);
     this.container.store.heads.modified(object);
     return object;
   }

@@ -49,7 +49,8 @@ export class Query {
     checkReadEpoch(epoch);
     const { heads } = this.container.store;
     const object = heads.findObject(this.container.no, request.oid);
-    const maxWrite = object && handle?.isOfPast ? this.lastWrites.at(this.container.store, object, epoch) : (object?.maxWrite ?? 0n);
+    const last = object ? this.container.dtx.lastWriteOf(object) : 0n;
+    const maxWrite = object && handle?.isOfPast && last > epoch ? this.lastWrites.at(this.container.store, object, epoch) : last;
     if (flags === 0) return { maxWrite };
     checkFlags(request);
     const { scope } = this;

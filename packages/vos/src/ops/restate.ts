@@ -50,7 +50,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
       // this shard may have had no part in the write of that epoch, and aggregation passes by what was not written to
       container.wrote(epoch);
       container.changes.note(epoch, object, parent);
-      if (epoch > object.maxWrite) object.maxWrite = epoch;
+      object.wrote(epoch);
     });
     store.heads.modified(object);
     store.heads.modified(head);

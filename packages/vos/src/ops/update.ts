@@ -239,10 +239,7 @@ export class Update {
     const object = this.object ?? this.made(heads.newObject(container.no, oid), this.objectTs);
     if (!this.object) container.objectMade(scope);
     this.logCreation({ object, dkey: undefined, akey: undefined }, this.objectExists, false);
-    if (epoch > object.maxWrite) {
-      object.maxWrite = epoch;
-      heads.modified(object);
-    }
+    scope.stamp(object);
     const dkey = this.dkey ?? this.made(heads.newDkey(object.no, request.dkey, flavours.dkey), this.dkeyTs);
     this.logCreation({ object, dkey, akey: undefined }, this.dkeyExists, !this.dkey);
     scope.wrote(object.no, dkey.no);

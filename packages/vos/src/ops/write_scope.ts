@@ -179,6 +179,12 @@ export class WriteScope {
     return true;
   }
 
+  /** Raises an object's modification epoch; an abort takes that back. */
+  stamp(object: ObjectHead): void {
+    if (object.wrote(this.epoch, this.owner === 0)) this.target.heads.modified(object);
+    if (this.owner !== 0) this.target.dtx.recordObject(this.owner, object);
+  }
+
   /** Stores a value. The caller marks its akey modified. */
   write(path: AkeyPath, value: ValueRecord): void {
     this.target.meter.write(path, value);

@@ -11,7 +11,6 @@ import { freeObject } from '../../names/change.js';
 import { referenceTo } from '../../names/shared_inodes.js';
 import { SHARED_BYTES_MIN } from '../journal/extents.js';
 import type { ContainerStore } from './container_store.js';
-import { mayBeModified } from './modified.js';
 import { persist } from './persist.js';
 import { reach } from './reach.js';
 import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type Extent, type FileWrite } from './store.js';
@@ -125,7 +124,7 @@ export class CommitWriter {
     const reads = [
       ...commit.unchanged.map((entry) => this.checkUnchanged(tx, entry)),
       ...commit.untouched.map(async ({ inode, epoch }) => {
-        if (await mayBeModified(store.array(inode), epoch, tx)) throw new Conflict('the file was modified');
+        if ((await store.array(inode).stat({ tx })).maxEpoch > epoch) throw new Conflict('the file was modified');
       }),
       ...commit.freed.filter(({ inode }) => isDirectory(inode)).map(({ inode }) => this.checkEmpty(tx, inode.oid, commit.entries)),
     ];

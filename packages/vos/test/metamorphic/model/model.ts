@@ -194,7 +194,7 @@ export class Model {
       }
     };
     for (const object of this.objects.values()) {
-      wrote(object, object.openWrites.get(tx) ?? 0n, 0);
+      if (isCommitted) wrote(object, object.openWrites.get(tx) ?? 0n, 0);
       object.openWrites.delete(tx);
       settle(object.log);
       for (const dkey of object.dkeys.values()) {
