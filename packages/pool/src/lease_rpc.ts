@@ -107,6 +107,16 @@ export const POOL_TGT_FAULTY_DEVICES = defineRpc({
   reply: { devices: f.array(f.struct({ uuid: f.uuid, targets: f.array(f.u32), reason: f.str })) },
 });
 
+/** Tells a rank that one of its faulty targets has values that no other target has. */
+export const POOL_TGT_ONLY_COPY = defineRpc({
+  ...pool,
+  callers: 'servers',
+  name: 'POOL_TGT_ONLY_COPY',
+  index: 151,
+  request: { pool: f.uuid, target: f.u32 },
+  reply: {},
+});
+
 /** Tells a rank that was rolled back that its outdated data is discarded. */
 export const POOL_DISCARDED = defineRpc({
   ...pool,

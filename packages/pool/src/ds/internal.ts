@@ -7,6 +7,7 @@ import { POOL_SYSTEM } from './system.js';
 
 export { faultyDevicesOf } from './faults/faulty_devices.js';
 export { dsPoolSvcOmit } from './membership/client.js';
+export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';
 export { dsPoolSvcUpgradeState } from './integrity/upgrade_progress.js';
 export { revertedFailures } from './service/reverted_failures.js';

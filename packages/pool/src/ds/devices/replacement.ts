@@ -6,6 +6,7 @@ import { POOL_EXCLUDE_CORRUPT } from '../../membership_rpc.js';
 import type { PoolSystem } from '../system.js';
 import type { DataDevice } from './data_device.js';
 import { DeviceShards } from './device_shards.js';
+import { onlyCopyMarks } from './only_copy.js';
 import { Successor, settleSuccessors } from './successors.js';
 
 const { UPIN, DRAIN, DOWN } = ComponentStatus;
@@ -115,6 +116,14 @@ export class Replacement {
     if (away && targets.some((target) => map?.targetOf(rank, target)?.status === DOWN)) {
       const why = `pool ${pool} has not rebuilt the data of device ${oldDevice}, and rank ${away.rank} may hold its only other copy`;
       throw refusal('RF', `${why}: try again when that rank is back or excluded`);
+    }
+    const marks = onlyCopyMarks(system.storage, [pool], targets);
+    if (marks.length > 0) {
+      throw refusal(
+        'RF',
+        `device ${oldDevice} has the only copy of writes to pool ${pool} from the absence of another rank. To save them, pass its UUID as ` +
+          `--new-uuid. To lose them, delete ${marks.map(({ path }) => path).join(' and ')} on rank ${rank}, and repeat this command`,
+      );
     }
     if (!(await this.mayOldDeviceReturn(pool))) return;
     try {

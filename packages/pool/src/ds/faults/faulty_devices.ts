@@ -2,6 +2,7 @@ import { TAG_SYSTEM } from '@daos/cart';
 import { isDaosError, type PoolTarget, type Uuid } from '@daos/common';
 
 import { POOL_TGT_FAULTY_DEVICES } from '../../lease_rpc.js';
+import { onlyCopyMarks } from '../devices/only_copy.js';
 import { checkServer } from '../serve.js';
 import type { PoolSystem } from '../system.js';
 
@@ -16,12 +17,16 @@ export interface FaultyDevice {
 const TIMEOUT_MS = 15_000;
 const SKIP_AFTER_MS = 3000;
 
-export function serveFaultyDevices({ caller, storage: { devices } }: PoolSystem): void {
+export function serveFaultyDevices(system: PoolSystem): void {
+  const { caller, storage: { devices } } = system;
   caller.handle(POOL_TGT_FAULTY_DEVICES, (request) => {
     checkServer(POOL_TGT_FAULTY_DEVICES.name, request);
     const faulty = devices.assigned.flatMap((uuid) => {
       const reason = devices.faultOf(uuid);
-      return reason === undefined ? [] : { uuid, targets: devices.targetsOf(uuid), reason };
+      if (reason === undefined) return [];
+      const targets = devices.targetsOf(uuid);
+      const isOnlyCopy = onlyCopyMarks(system.storage, system.poolIds(), targets).length > 0;
+      return { uuid, targets, reason: isOnlyCopy ? `${reason}; it has the only copy of some writes, so return it to service` : reason };
     });
     return { output: { devices: faulty } };
   });

@@ -6,6 +6,7 @@ import { MsHealthResp } from '@daos/proto/srv/srv';
 import { POOL_QUERY_HEALTH } from '../../membership_rpc.js';
 import { POOL_TGT_QUERY_MAP } from '../../rpc.js';
 import { POOL_REBUILD_NONE, type PoolHealth } from '../../types.js';
+import { serveOnlyCopies } from '../devices/only_copy.js';
 import { faultyDevicesOf, serveFaultyDevices } from '../faults/faulty_devices.js';
 import { rebuildHoldMs } from '../membership/rebuild_hold.js';
 import { idleReplicas } from '../replicas/idle_replicas.js';
@@ -20,6 +21,7 @@ const PROBE_TIMEOUT_MS = 3000;
 
 export function serveHealth(system: PoolSystem): void {
   serveFaultyDevices(system);
+  serveOnlyCopies(system);
   servePoolRpc(system, POOL_QUERY_HEALTH, async (context) => {
     await checkPoolHandle(context);
     return { body: await poolHealth(system, context.service) };

@@ -6,6 +6,7 @@ import { getLogger } from '@daos/gurt';
 import type { DcOptions } from '../../dc/system.js';
 import { dcRsvcCall } from '../../dc/service_call.js';
 import { POOL_DRAIN, POOL_EXCLUDE } from '../../membership_rpc.js';
+import { OnlyCopyMark } from '../devices/only_copy.js';
 import { ChildOp, type ChildDetachArgs } from '../shard/child.js';
 import type { PoolSystem } from '../system.js';
 
@@ -79,6 +80,8 @@ export async function prepareFaultyTargets(system: PoolSystem, pool: Uuid): Prom
     pool,
     faulty.filter((target) => !needed.includes(target)),
   );
+  const working = storage.targets.filter((target) => !faulty.includes(target) && isInService(map?.targetOf(rank, target)));
+  for (const target of working) await new OnlyCopyMark(storage, pool, target).clear();
   if (!map || needed.length === 0) return;
   const away = map.targetsByStatus(ComponentStatus.DOWN).find((target) => target.rank !== rank);
   if (away)

@@ -3,7 +3,7 @@ import { isServing } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 import { getLogger, systemClock, type Timer } from '@daos/gurt';
 import { POOL_SYSTEM, dsPoolLookup, type ContainerAudit, type DsPool } from '@daos/pool/ds';
-import { prepareFaultyTargets } from '@daos/pool/internal';
+import { OnlyCopyMark, prepareFaultyTargets } from '@daos/pool/internal';
 
 import { compareRuns, opOf, runText, type RunId } from '../run_id.js';
 import type { AuditArgs } from '../target/audit.js';
@@ -118,7 +118,9 @@ export class RebuildEngine {
         const target = map?.targetOf(rank, index);
         // what was drained is elsewhere
         const hasFailed = target?.status === DOWN || (target?.status === DOWNOUT && target.flags === ComponentFlag.DOWN2OUT);
-        await this.xs.onTarget<DiscardArgs, void>(index, RebuildTargetOp.DISCARD, { pool, spared: hasFailed ? spared : [], keepsReplicas });
+        const isOnlyCopy = new OnlyCopyMark(this.xs.tls(POOL_SYSTEM).storage, pool, index).exists;
+        const args = { pool, spared: hasFailed ? spared : [], keepsReplicas: keepsReplicas || isOnlyCopy };
+        await this.xs.onTarget<DiscardArgs, void>(index, RebuildTargetOp.DISCARD, args);
       }
     });
   }

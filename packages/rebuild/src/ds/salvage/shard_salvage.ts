@@ -17,6 +17,7 @@ import { isInService } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { isDamaged } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
+import { reportOnlyCopy } from '@daos/pool/internal';
 import { vosHistoryRows, type VosContainer, type VosExported, type VosHistoryRow, type VosVersion } from '@daos/vos';
 import { keyName, vosPartRepair } from '@daos/vos/internal';
 
@@ -77,8 +78,8 @@ export class ShardSalvage {
   }
 
   /**
-   * After the copy. A write from this rank's absence may have had no second copy; its loss is reported, and does not keep the pool from
-   * serving the rest. DER_DATA_LOSS for any other: the faulty device then has to stay in the pool.
+   * After the copy. A write from this rank's absence may have had no second copy; the faulty device is then protected, and the pool
+   * serves the rest. DER_DATA_LOSS for any other: the faulty device then has to stay in the pool.
    */
   async checkLosses(vos: VosContainer): Promise<void> {
     const { xs, settings } = this.context;
@@ -89,13 +90,12 @@ export class ShardSalvage {
       count++;
     }
     if (count === 0) return;
+    for (const target of settings.map.targets) if (this.detached.has(target.id)) await reportOnlyCopy(xs, settings.pool, target);
     raiseRas(xs, {
       id: RasId.POOL_CORRUPTION_DETECTED,
       type: RasType.INFO,
       severity: RasSeverity.ERROR,
-      msg:
-        `${this.name} has values that exist only on a faulty device (${count}), and fail with DER_CSUM; ` +
-        'to keep them, set reintegration:incremental before that device returns to service',
+      msg: `${this.name} has values that exist only on a faulty device (${count}), and fail with DER_CSUM until that device returns to service`,
       poolUuid: settings.pool,
       contUuid: this.container,
     });
