@@ -105,14 +105,19 @@ export interface TargetXstream {
   readonly sched: XstreamScheduler;
 
   /** Registers the handler of an RPC that this xstream's endpoint serves; without a class its requests run at once. */
-  handle<Req, Rep>(rpc: RpcDef<Req, Rep>, handler: RpcHandler<Req, Rep>, requestClass?: RequestClass<Req, Rep>): void;
+  handle<Req, Rep>(
+    rpc: RpcDef<Req, Rep>,
+    handler: RpcHandler<Req, Rep>,
+    requestClass?: RequestClass<Req, Rep>,
+    isHeartbeat?: boolean,
+  ): void;
   /**
    * Registers an operation that other xstreams of this engine may run here. Arguments and result are structured
    * clones (no functions, no class instances but Buffers, Maps, Errors).
    */
   operation<A, R>(name: string, run: (args: A) => R | Promise<R>): void;
   /**
-   * Requests that came in over the network since this xstream started, for those who wait for a quiet moment: see
+   * Requests other than heartbeats that came in over the network since this xstream started, for those who wait for a quiet moment: see
    * `IdleWatch`.
    */
   readonly requestCount: number;

@@ -46,10 +46,10 @@ export abstract class XstreamBase implements TargetXstream {
     this.sched = new XstreamScheduler({ target });
   }
 
-  handle<Req, Rep>(rpc: RpcDef<Req, Rep>, handler: RpcHandler<Req, Rep>, requestClass?: RequestClass<Req, Rep>): void {
+  handle<Req, Rep>(rpc: RpcDef<Req, Rep>, handler: RpcHandler<Req, Rep>, requestClass?: RequestClass<Req, Rep>, isHeartbeat = false): void {
     const serve = requestClass ? this.sched.scheduled(handler, requestClass) : handler;
     this.cart.handle(rpc, (request) => {
-      this.requestCount++;
+      if (!isHeartbeat) this.requestCount++;
       return serve(request);
     });
   }

@@ -109,7 +109,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   });
   target.serve(OBJ_OUTCOME, serveOutcome);
   target.serve(OBJ_LEASE, serveLease);
-  target.serve(OBJ_SESSION, serveSession);
+  target.serve(OBJ_SESSION, serveSession, { isHeartbeat: true });
   target.serve(OBJ_GRANT, serveGrant);
   target.serve(OBJ_CLIENT_ENDED, serveClientEnded);
   target.serve(OBJ_ACQUIRE, serveAcquire, keys('key_query'));

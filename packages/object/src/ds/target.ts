@@ -46,6 +46,7 @@ export type ObjHandler<Req, Rep> = (target: ObjTarget, request: RpcRequest<Req>)
 export interface Serving<Req extends HeadIn, Rep> {
   readonly meter?: OpMeter<Req>;
   readonly requestClass?: RequestClass<Req, Rep> | undefined;
+  readonly isHeartbeat?: boolean;
 }
 
 export const OBJ_TARGET = tlsKey<ObjTarget>('obj.target', TlsTag.TGT);
@@ -97,7 +98,7 @@ export class ObjTarget {
   serve<Req extends HeadIn, Rep>(
     rpc: RpcDef<Req, Rep>,
     handler: ObjHandler<NoInfer<Req>, NoInfer<Rep>>,
-    { meter, requestClass }: Serving<NoInfer<Req>, NoInfer<Rep>> = {},
+    { meter, requestClass, isHeartbeat }: Serving<NoInfer<Req>, NoInfer<Rep>> = {},
   ): void {
     const later = async (request: RpcRequest<Req>, coming: Promise<RpcReply<Rep>>, startMs: number, closings: number) => {
       let reply: RpcReply<Rep>;
@@ -124,7 +125,7 @@ export class ObjTarget {
       meter?.succeeded(request, reply, startMs);
       return reply;
     };
-    this.xs.handle(rpc, served, requestClass);
+    this.xs.handle(rpc, served, requestClass, isHeartbeat);
   }
 
   /**
