@@ -224,7 +224,8 @@ class Attempts<Req, Rep extends ObjAnswer> {
       if (Retry.isUpdateUndecided(error)) this.undecided.add(last.head.mapVersion, last.endpoint, last.route?.participants);
       if (isDaosError(error, 'HG', 'TIMEDOUT', 'NOREPLY', 'CANCELED')) this.unanswered.push(last);
     }
-    if (!turns) checkFinal(call, error, this.checksumFailures);
+    if (!turns && !(last && (await isBehindExclusion(cont.pool, error, last.head.mapVersion, deadline, signal))))
+      checkFinal(call, error, this.checksumFailures);
     if (isIdRefused(error)) this.replaceDti(error);
     const isHasty = turns || (Retry.needsMapRefresh(error) && failures === 1 && !call.write);
     const delay = isHasty ? 0 : delayMs(call.write, error, failures);
@@ -346,6 +347,19 @@ function checkFinal<Req, Rep>(call: ShardCall<Req, Rep>, error: unknown, damaged
     if (isDaosError(error, 'NVME_IO') || isIdRefused(error)) return;
   }
   throw error;
+}
+
+/** A target with a faulty device cannot say that a request's map is stale, so the client has to ask for a newer one. */
+export async function isBehindExclusion(
+  pool: DcCont['pool'],
+  error: unknown,
+  mapVersion: number,
+  deadline: number,
+  signal: AbortSignal | undefined,
+): Promise<boolean> {
+  if (!isDaosError(error, 'NVME_IO')) return false;
+  await refreshRoutes(pool, error, deadline, signal);
+  return pool.map.version > mapVersion;
 }
 
 /** Fetches the pool map before a retry, and the addresses of the engines if `error` suggests that one has moved. */

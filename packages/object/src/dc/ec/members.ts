@@ -3,7 +3,7 @@ import type { ShardPlace } from '@daos/placement';
 
 import { addressOf, isHung, isReadable, watchRead, type ReplicaRoute, type ReplicaSource } from '../replicas.js';
 import type { DcObject } from '../object.js';
-import { OPERATION_TIMEOUT_MS, delayMs, refreshRoutes, sleep, type ObjOptions, type ShardAddress } from '../retry.js';
+import { OPERATION_TIMEOUT_MS, delayMs, isBehindExclusion, refreshRoutes, sleep, type ObjOptions, type ShardAddress } from '../retry.js';
 import type { Erasure } from './erasure.js';
 
 /** A member of a group cannot be read: others have to make up for it. */
@@ -95,7 +95,9 @@ export async function awaitingMembers<T>(
       const passing = losses.find(({ isPassing }) => isPassing);
       if (!passing || losses.filter(({ isPassing }) => !isPassing).length > erasure.parityCells.length) {
         // a disk that fails now may be repaired
-        throw losses.map(({ cause }) => cause).find((cause) => isDaosError(cause, 'NVME_IO')) ?? error;
+        const ioError = losses.map(({ cause }) => cause).find((cause) => isDaosError(cause, 'NVME_IO'));
+        if (await isBehindExclusion(obj.cont.pool, ioError, version, deadlineMs, signal)) continue;
+        throw ioError ?? error;
       }
       const cause = passing.cause ?? new DaosError('TIMEDOUT');
       const pauseMs = delayMs(false, cause, retries);
