@@ -141,7 +141,9 @@ async function assembled(versions: readonly VosVersion[], value: ScrubValue): Pr
   const { recx, size } = value;
   const own = versions.filter((version) => version.size === size && (version.recx !== undefined) === (recx !== undefined));
   if (!recx || own.length === 0) return own[0]?.data;
-  const bytes = Uint8Array.from(await value.read(0, Number(recx.nr) * size));
+  const stored = await value.read(0, Number(recx.nr) * size);
+  const bytes = Uint8Array.from(stored);
+  const isTold = new Uint8Array(Number(recx.nr));
   for (const { recx: there, data } of own.sort((a, b) => a.minor - b.minor)) {
     if (!there) continue;
     const from = there.idx > recx.idx ? there.idx : recx.idx;
@@ -150,6 +152,8 @@ async function assembled(versions: readonly VosVersion[], value: ScrubValue): Pr
     if (to <= from) continue;
     const at = Number(from - there.idx) * size;
     bytes.set(data.subarray(at, at + Number(to - from) * size), Number(from - recx.idx) * size);
+    isTold.fill(1, Number(from - recx.idx), Number(to - recx.idx));
   }
-  return bytes;
+  // A value that was rebuilt from damaged cells matches its own checksums, so its own bytes prove nothing.
+  return isTold.includes(0) && Buffer.compare(bytes, stored) === 0 ? undefined : bytes;
 }
