@@ -1,4 +1,7 @@
 import { DaosError, MapOp, poolMapUpdate, uuidGenerate, type Uuid } from '@daos/common';
+import { systemClock } from '@daos/gurt';
+import { until } from '@daos/gurt/testing';
+import { jest } from '@jest/globals';
 
 import { contDestroy } from '../src/ds/ops/destroy.js';
 import { ALICE, ContFixture } from './service_fixture.js';
@@ -41,6 +44,23 @@ describe('a container that is destroyed while ranks are away', () => {
     while (removedBy(2).length < containers.length) await new Promise(setImmediate);
     expect([...removedBy(2)].sort()).toEqual([...containers].sort());
     expect(removedBy(1)).toEqual([]);
+  });
+
+  it.each(['its', 'the next'])('is removed by %s leader if the destroy has failed and is never repeated', async (leader) => {
+    const container = await fixture.makeContainer(alice, 'home');
+    const setTimer = jest.spyOn(systemClock, 'setTimer');
+    fixture.targets.failure = new DaosError('NVME_IO');
+    await expect(destroy('home')).rejects.toMatchObject({ der: 'NVME_IO' });
+    if (leader === 'the next') {
+      setTimer.mockClear();
+      await fixture.restart();
+    }
+    const afterMinute = setTimer.mock.calls.filter(([ms]) => ms === 60_000);
+    setTimer.mockRestore();
+    expect(afterMinute).not.toEqual([]);
+    for (const [, fire] of afterMinute) fire();
+    await until(() => fixture.poolService.read((tx) => fixture.service.findLabel(tx, 'home') === undefined));
+    expect(removedBy(0)).toEqual([container]);
   });
 
   it('is remembered by the next leader; until the last shard is gone its UUID is not free (DER_CONT_DESTROYING)', async () => {

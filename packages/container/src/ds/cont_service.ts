@@ -44,6 +44,7 @@ import {
   labelKey,
 } from './layout.js';
 import { ContLeftovers } from './leftovers.js';
+import { UnfinishedDestroys } from './ops/unfinished_destroys.js';
 import type { UsageReport, UsageRequest } from './quota/reports.js';
 import { ContQuotas } from './quota/cont_quotas.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
@@ -121,6 +122,7 @@ export class ContService implements PoolServiceExtension {
   readonly rewriteGate = new RewriteGate(this);
   readonly rewriteStarts = new RewriteStarts(this);
   readonly undos = new ContUndos(this);
+  readonly unfinishedDestroys = new UnfinishedDestroys(this);
   private readonly recovery = new ContRecovery(this);
   private readonly tolerances = new ToleranceReports();
 
@@ -141,6 +143,7 @@ export class ContService implements PoolServiceExtension {
   async stepUp(): Promise<void> {
     this.startRedundancyCheck();
     this.leftovers.start();
+    this.unfinishedDestroys.start();
     this.recovery.start();
     this.quotas.start();
     this.scheduler.start();
@@ -291,6 +294,7 @@ export class ContService implements PoolServiceExtension {
 
   async stepDown(): Promise<void> {
     this.leftovers.stop();
+    this.unfinishedDestroys.stop();
     this.recovery.stop();
     this.quotas.stop();
     this.scheduler.stop();

@@ -21,7 +21,7 @@ export interface DestroyParams {
 
 /**
  * Destroys a container in two phases: it is marked, then removed from all targets, then its metadata goes. A destroy
- * that failed half way is finished by the next one. Ranks that are away, or out of the pool, hold up nobody: they are
+ * that failed half way is finished by the next one, or by the leader. Ranks that are away, or out of the pool, hold up nobody: they are
  * told later. DER_NO_HDL, DER_NONEXIST, DER_NO_PERM, DER_BUSY.
  */
 export function contDestroy(service: ContService, op: OpId, params: DestroyParams): Promise<void> {
@@ -33,17 +33,25 @@ export function contDestroy(service: ContService, op: OpId, params: DestroyParam
       if (!service.isDestroying(tx, container)) {
         await mark(service, tx, container, params.force);
       }
-      failPoint(FailId.CONT_DESTROY_FAIL_CORPC, 'TIMEDOUT', `removing container ${container} from the targets`);
-      const { map, uuid } = service.pool;
-      const away = await service.host.destroy(map.servingRanks(), uuid, container);
-      await service.leftovers.add(tx, container, [...away, ...map.ranks().filter((rank) => !map.hasServingTarget(rank))]);
-      failPoint(FailId.CONT_DESTROY_FAIL_POST, 'NOMEM', `removing the metadata of container ${container}`);
-      removeMetadata(service, tx, container);
-      service.quotas.forget(container);
+      await finishDestroy(service, tx, container).catch((error: unknown) => {
+        service.unfinishedDestroys.schedule();
+        throw error;
+      });
       return { result: undefined, data: uuidToBytes(container) };
     },
     (_tx, data) => void uuidFromBytes(data),
   );
+}
+
+/** Second phase. */
+export async function finishDestroy(service: ContService, tx: RdbTx, container: Uuid): Promise<void> {
+  failPoint(FailId.CONT_DESTROY_FAIL_CORPC, 'TIMEDOUT', `removing container ${container} from the targets`);
+  const { map, uuid } = service.pool;
+  const away = await service.host.destroy(map.servingRanks(), uuid, container);
+  await service.leftovers.add(tx, container, [...away, ...map.ranks().filter((rank) => !map.hasServingTarget(rank))]);
+  failPoint(FailId.CONT_DESTROY_FAIL_POST, 'NOMEM', `removing the metadata of container ${container}`);
+  removeMetadata(service, tx, container);
+  service.quotas.forget(container);
 }
 
 function checkPermission(service: ContService, tx: RdbTx, container: Uuid, handle: Uuid): void {
