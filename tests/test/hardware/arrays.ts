@@ -26,6 +26,16 @@ export async function arraysIn(cont: Container) {
         one.expected = one.expected.subarray(0, size);
       }
     },
+    /** The errors of reads, and `wrong` for those that return other bytes. */
+    async failures() {
+      const read = async ({ array, expected }: (typeof all)[number]) => {
+        const found = Buffer.alloc(expected.length);
+        await array.read({ idx: 0n, nr: BigInt(found.length) }, found);
+        const at = found.findIndex((byte, i) => byte !== expected[i]);
+        return at < 0 ? [] : [`wrong: ${cont.label} ${array.oid.hi}.${array.oid.lo} has ${found.toString('hex', at, at + 8)} at ${at}`];
+      };
+      return (await Promise.all(all.map((one) => read(one).catch((error) => [error.der])))).flat();
+    },
     async verify() {
       for (const { array, expected } of all) {
         expect(Number(await array.getSize())).toBe(expected.length);
@@ -36,4 +46,3 @@ export async function arraysIn(cont: Container) {
     },
   };
 }
-

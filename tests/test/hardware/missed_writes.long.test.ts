@@ -2,6 +2,7 @@ import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { poolQuery } from '@daos/control';
 import { until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
@@ -18,7 +19,14 @@ beforeAll(async () => {
   work = mkdtempSync(join(tmpdir(), 'daos-missed-'));
   for (const engine of [0, 1, 2]) mkdirSync(disk(engine));
   const dataTier = (engine: number) => ({ class: 'file', bdev_list: [disk(engine)], bdev_size: 2 });
-  temp = await TempSystem.start({ engineEnv: { CRT_EVENT_DELAY: '10' }, engines: 3, targets: 2, size: 3_000_000_000n, dir: join(work, 'system'), dataTier });
+  temp = await TempSystem.start({
+    engineEnv: { CRT_EVENT_DELAY: '10' },
+    engines: 3,
+    targets: 2,
+    size: 3_000_000_000n,
+    dir: join(work, 'system'),
+    dataTier,
+  });
   users = await Users.of(temp);
   await temp.daos(['container', 'destroy', 'tank', 'home']);
 });
@@ -37,9 +45,11 @@ it("a device with the only copy of writes from a rank's absence is not replaced,
   for (const arrays of stored) await arrays.write(0, 300 * KIB);
   await users.dmg(`storage set nvme-faulty --force --host ${host} --uuid ${uuid}`);
   await users.dmg('system start --ranks 1');
-  await until(async () => /the pool does without it/.test(await users.dmg('pool query tank')), 1000);
-  await users.rebuilt(2);
-  await expect(stored[0]!.verify()).rejects.toThrow();
+  await until(async () => {
+    const { disabledRanks, rebuild } = await poolQuery(users.admin, 'tank', ['rebuild', 'disabled_engines']);
+    return [...disabledRanks!].join() === '2' && rebuild!.derivedState === 'done';
+  }, 1000);
+  const failuresWithout = await Promise.all(stored.map(async (arrays) => [...new Set(await arrays.failures())]));
   expect(await users.dmg('pool query tank')).toContain('only copy');
 
   renameSync(path, `${path}.pulled`);
@@ -53,6 +63,10 @@ it("a device with the only copy of writes from a rank's absence is not replaced,
   renameSync(`${path}.pulled`, path);
   await replaceWith(uuid);
   await users.rebuilt(0);
+  for (const arrays of stored) expect(await arrays.failures()).toEqual([]);
+  for (const label of ['crc32', 'off'])
+    expect(await temp.daos(['container', 'check', '--repair', 'tank', label])).toMatchObject({ code: 0 });
   for (const arrays of stored) await arrays.verify();
+  expect(failuresWithout).toEqual([['DATA_LOSS'], ['DATA_LOSS']]);
   await until(() => !existsSync(mark), 200);
 }, 400_000);

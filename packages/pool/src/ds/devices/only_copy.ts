@@ -4,7 +4,7 @@ import { dirname } from 'node:path';
 
 import { TAG_SYSTEM } from '@daos/cart';
 import type { PoolTarget, Uuid } from '@daos/common';
-import type { Xstream } from '@daos/engine';
+import type { TargetXstream } from '@daos/engine';
 import { syncFolder } from '@daos/gurt';
 
 import { POOL_TGT_ONLY_COPY } from '../../lease_rpc.js';
@@ -48,7 +48,7 @@ export function onlyCopyMarks(storage: PoolStorage, pools: readonly Uuid[], targ
   return pools.flatMap((pool) => targets.map((target) => new OnlyCopyMark(storage, pool, target))).filter((mark) => mark.exists);
 }
 
-export async function reportOnlyCopy(xs: Xstream, pool: Uuid, { rank, index: target }: PoolTarget): Promise<void> {
+export async function reportOnlyCopy(xs: TargetXstream, pool: Uuid, { rank, index: target }: PoolTarget): Promise<void> {
   await xs.cart.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_ONLY_COPY, { pool, target }, { timeoutMs: TIMEOUT_MS });
 }
 

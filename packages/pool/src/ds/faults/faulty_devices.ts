@@ -18,7 +18,10 @@ const TIMEOUT_MS = 15_000;
 const SKIP_AFTER_MS = 3000;
 
 export function serveFaultyDevices(system: PoolSystem): void {
-  const { caller, storage: { devices } } = system;
+  const {
+    caller,
+    storage: { devices },
+  } = system;
   caller.handle(POOL_TGT_FAULTY_DEVICES, (request) => {
     checkServer(POOL_TGT_FAULTY_DEVICES.name, request);
     const faulty = devices.assigned.flatMap((uuid) => {

@@ -95,7 +95,9 @@ export class ShardSalvage {
       id: RasId.POOL_CORRUPTION_DETECTED,
       type: RasType.INFO,
       severity: RasSeverity.ERROR,
-      msg: `${this.name} has values that exist only on a faulty device (${count}), and fail with DER_CSUM until that device returns to service`,
+      msg:
+        `${this.name} has values that exist only on a faulty device (${count}), and cannot be read; ` +
+        'return that device to service, and then run "daos container check --repair"',
       poolUuid: settings.pool,
       contUuid: this.container,
     });
@@ -135,7 +137,12 @@ export class ShardSalvage {
     const owned = new Map<Wanted, Holding>();
     for (const place of await this.holders()) {
       const hasAllMissed = epr.lo === 0n && missing.size > 0 && (await this.hasAllMissed(place));
-      for (const [value, holding] of await this.holdingsAt(place, [...missing.keys()], epr)) {
+      const held = await this.holdingsAt(place, [...missing.keys()], epr).catch((error: unknown) => {
+        // a stand-in can share the faulty device
+        if (isDaosError(error, 'NVME_IO') && this.isBesideDetached(place)) return [];
+        throw error;
+      });
+      for (const [value, holding] of held) {
         if (this.isOwn(place)) owned.set(value, holding);
         const own = hasAllMissed && owned.get(value);
         const joined = own && joinHoldings(own, holding);
@@ -183,6 +190,10 @@ export class ShardSalvage {
       if (isDaosError(error, 'UNREG')) return false;
       throw error;
     }
+  }
+
+  private isBesideDetached({ rank }: ShardPlace): boolean {
+    return [...this.detached].some((id) => this.context.settings.map.targetById(id)?.rank === rank);
   }
 
   private isStandIn({ shard, targetId }: ShardPlace): boolean {
