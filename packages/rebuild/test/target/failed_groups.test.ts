@@ -50,6 +50,15 @@ describe('redundancy groups after failures', () => {
     expect([tolerated(4, 'EC_2P1G1'), tolerated(4, 'RP_3G1')]).toEqual([[1], [2]]);
   });
 
+  it('keep their shards on a failed target that takes part in a later reclaim, unlike on a drained one', () => {
+    const own = units('S1').filter((unit) => ranksOf(placed(4), unit)[0] === 1);
+    const kept = (op: MapOp) => {
+      const placement = placed(4, [op, 1], [FINISH_REBUILD, 1]);
+      return [...new Set(own.map((unit) => isNeeded(placement, unit, { rank: 1, target: 0 }, RULES, false)))];
+    };
+    expect([kept(EXCLUDE), kept(MapOp.DRAIN)]).toEqual([[true], [false]]);
+  });
+
   it('keep their shards on a rank that returns before the rebuild has finished', () => {
     const [whole, returning] = [placed(4), placed(4, [EXCLUDE, 1], [REINT, 1])];
     const kept = (className: string) => {

@@ -1,4 +1,4 @@
-import { ComponentFlag, ComponentStatus, DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { isServing } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 import { getLogger, systemClock, type Timer } from '@daos/gurt';
@@ -7,13 +7,13 @@ import { OnlyCopyMark, prepareFaultyTargets } from '@daos/pool/internal';
 
 import { compareRuns, opOf, runText, type RunId } from '../run_id.js';
 import type { AuditArgs } from '../target/audit.js';
+import { hasFailed } from '../target/placement_plan.js';
 import { RebuildTargetOp, type DiscardArgs, type PrepareArgs, type SealArgs, type StartArgs } from '../target/rebuild_target.js';
 import type { TargetProgress } from '../target/target_run.js';
 
 /** A run whose leader has not asked for so long ends by itself. */
 const FORSAKEN_MS = 300_000;
 const LOOK_MS = 30_000;
-const { DOWN, DOWNOUT } = ComponentStatus;
 
 const log = getLogger('rebuild');
 
@@ -115,11 +115,8 @@ export class RebuildEngine {
       }
       if (this.runs.has(pool)) await this.endTargets(pool);
       for (const index of targets) {
-        const target = map?.targetOf(rank, index);
-        // what was drained is elsewhere
-        const hasFailed = target?.status === DOWN || (target?.status === DOWNOUT && target.flags === ComponentFlag.DOWN2OUT);
         const isOnlyCopy = new OnlyCopyMark(this.xs.tls(POOL_SYSTEM).storage, pool, index).exists;
-        const args = { pool, spared: hasFailed ? spared : [], keepsReplicas: keepsReplicas || isOnlyCopy };
+        const args = { pool, spared: hasFailed(map?.targetOf(rank, index)) ? spared : [], keepsReplicas: keepsReplicas || isOnlyCopy };
         await this.xs.onTarget<DiscardArgs, void>(index, RebuildTargetOp.DISCARD, args);
       }
     });

@@ -1,4 +1,4 @@
-import { objectIdClass, type UnitOid } from '@daos/common';
+import { ComponentFlag, ComponentStatus, objectIdClass, type PoolTarget, type UnitOid } from '@daos/common';
 import { isReturning } from '@daos/common/internal';
 import type { Placement, ShardPlace } from '@daos/placement';
 
@@ -97,6 +97,11 @@ export function isUnreplicated({ oid }: UnitOid): boolean {
   return kind === 'rp' && groupSize === 1;
 }
 
+/** Whether a target is excluded without having been drained. It may have the only copy of anything. */
+export function hasFailed(target: PoolTarget | undefined): boolean {
+  return target?.status === ComponentStatus.DOWN || (target?.status === ComponentStatus.DOWNOUT && target.flags === ComponentFlag.DOWN2OUT);
+}
+
 /**
  * Whether the pool still counts on a shard that this target has. `isFailed`: a rebuild has failed, and what it has filled counts for nothing.
  * Where no replica is in service, whatever there is counts: it may be all that was written since the others went. So do the replicas on a
@@ -110,6 +115,7 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
   if (readable.length === 0 || readable.some(isOwn)) return true;
   const target = placement.map.targetOf(self.rank, self.target);
   const { kind, dataCells } = objectIdClass(oid);
+  if (hasFailed(target)) return true;
   if (isReturning(target) && (kind === 'rp' || readable.length >= dataCells)) return true;
   const { shards } = placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true });
   if (!isFailed) return shards.some(isOwn);
