@@ -35,7 +35,7 @@ export async function createKey(temp: TempSystem, ...options: string[]): Promise
 
 /** A `daos_s3` on a free port, which ends with this process, and signed requests to it that no SDK would send. */
 export class TestGateway {
-  private constructor(
+  constructor(
     readonly child: ChildProcess,
     readonly url: string,
     readonly metricsUrl: string,

@@ -446,7 +446,7 @@ export class DtxTable implements OpenTransactions {
     if (keepsEntry) {
       dtx.flags |= DtxFlag.PARTIAL_COMMITTED;
       dtx.records = [];
-      dtx.objects.length = 0
+      dtx.objects.length = 0;
       this.holds.release(dtx.owner);
       this.rows.changed(dtx);
     } else this.drop(dtx);

@@ -106,7 +106,9 @@ export class ObjectHead extends Head {
   }
 
   override get encodedBytes(): number {
-    return OBJECT_FIXED_BYTES + this.log.encodedBytes + SYNC_BYTES + TALLY_BYTES + (this.maxCommitted < this.maxWrite ? COMMITTED_BYTES : 0);
+    return (
+      OBJECT_FIXED_BYTES + this.log.encodedBytes + SYNC_BYTES + TALLY_BYTES + (this.maxCommitted < this.maxWrite ? COMMITTED_BYTES : 0)
+    );
   }
 
   override encode(_into: Uint8Array, view: DataView): void {

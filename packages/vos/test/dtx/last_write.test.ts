@@ -30,7 +30,8 @@ it.each([
   };
   for (const object of objects) await object.put(5n, 'old');
   const handles = [20n, 10n].map((epoch) => begin(epoch, { modificationCount: 2 }));
-  for (const handle of handles) for (const object of objects) await object.put(handle.epoch, 'new', handle, { d: bytes(`${handle.epoch}`) });
+  for (const handle of handles)
+    for (const object of objects) await object.put(handle.epoch, 'new', handle, { d: bytes(`${handle.epoch}`) });
   if (crashes) await restart();
   expect(lastWrites()).toEqual([20n, 20n]);
   for (const handle of handles) {

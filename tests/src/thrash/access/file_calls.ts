@@ -1,0 +1,88 @@
+import { randomUUID } from 'node:crypto';
+import type * as promises from 'node:fs/promises';
+import { dirname, join } from 'node:path';
+
+import type { Write } from './access.js';
+
+export type FileSystem = Pick<typeof promises, 'open' | 'readFile' | 'rename' | 'rm' | 'mkdir' | 'readdir' | 'unlink'>;
+
+/** What a program does with files, below a mount point or through the library. */
+export class FileCalls {
+  private held: promises.FileHandle | undefined;
+
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly root: string,
+  ) {}
+
+  read(paths: readonly string[]): Promise<(Uint8Array | undefined)[]> {
+    return Promise.all(paths.map((path) => unlessAbsent(this.fs.readFile(join(this.root, path)))));
+  }
+
+  async write({ path, data, offset, mode, syncs }: Write): Promise<boolean> {
+    const target = join(this.root, path);
+    const written = mode === 'replace' ? `${target}.${randomUUID()}` : target;
+    const file = await (mode === 'overwrite' ? unlessAbsent(this.fs.open(written, 'r+')) : this.fs.open(written, 'w'));
+    if (!file) return false;
+    try {
+      await writeAll(file, data, offset);
+      if (syncs) await file.sync();
+    } finally {
+      await file.close();
+    }
+    if (mode === 'replace') await this.fs.rename(written, target);
+    if (syncs) await this.sync(dirname(path));
+    return true;
+  }
+
+  async remove(path: string, syncs: boolean): Promise<void> {
+    await unlessAbsent(this.fs.unlink(join(this.root, path)));
+    if (syncs) await this.sync(dirname(path));
+  }
+
+  async sync(directory: string): Promise<void> {
+    await using handle = await this.fs.open(join(this.root, directory));
+    await handle.sync();
+  }
+
+  async mkdir(path: string): Promise<void> {
+    await this.fs.mkdir(join(this.root, path), { recursive: true });
+  }
+
+  async removeAll(): Promise<void> {
+    for (const name of await this.fs.readdir(this.root)) await this.fs.rm(join(this.root, name), { recursive: true });
+  }
+
+  /** Keeps a file open until `release`. False if it does not exist. */
+  async hold(path: string): Promise<boolean> {
+    this.held = await unlessAbsent(this.fs.open(join(this.root, path), 'r+'));
+    return this.held !== undefined;
+  }
+
+  async readHeld(): Promise<Uint8Array | undefined> {
+    return this.held?.readFile();
+  }
+
+  async writeHeld(data: Uint8Array): Promise<void> {
+    if (this.held) await writeAll(this.held, data, 0);
+  }
+
+  async release(): Promise<void> {
+    const { held } = this;
+    this.held = undefined;
+    await held?.close();
+  }
+}
+
+async function writeAll(file: promises.FileHandle, data: Uint8Array, offset: number): Promise<void> {
+  for (let done = 0; done < data.length;) done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
+}
+
+async function unlessAbsent<T>(call: Promise<T>): Promise<T | undefined> {
+  try {
+    return await call;
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return undefined;
+    throw error;
+  }
+}

@@ -1,0 +1,52 @@
+import type { ChildProcess } from 'node:child_process';
+
+import type { Credentials } from '@daos/s3/testing';
+
+import { TestGateway } from '../../s3.js';
+import { isRunning, type Programs } from '../system/programs.js';
+import type { Access, Place, Write } from './access.js';
+
+export class S3Access implements Access {
+  readonly name = 's3';
+  readonly modes = ['replace'] as const;
+  private key: Credentials | undefined;
+  private gateway: TestGateway | undefined;
+
+  constructor(private readonly programs: Programs) {}
+
+  get process(): ChildProcess | undefined {
+    return this.gateway?.child;
+  }
+
+  async start(): Promise<void> {
+    if (isRunning(this.process)) return;
+    if (!this.key) {
+      const [id = '', secret = ''] = String(await this.programs.run('daos s3 create-key tank')).match(/(?<==)\w+/g) ?? [];
+      this.key = { id, secret };
+    }
+    const [child, ready] = await this.programs.serve(this.name, ['daos_s3', '--pool', 'tank', '--listen', '127.0.0.1:0']);
+    this.gateway = new TestGateway(child, /http:\S+\d/.exec(ready)?.[0] ?? ready, '', this.key);
+  }
+
+  /** S3 has no snapshots. */
+  read(paths: readonly string[], { container = 'home' }: Pick<Place, 'container'> = {}): Promise<(Uint8Array | undefined)[]> {
+    return Promise.all(paths.map((path) => this.send(`GET /${container}/${path}`)));
+  }
+
+  async write({ path, data }: Write): Promise<boolean> {
+    await this.send(`PUT /home/${path}`, Buffer.from(data));
+    return true;
+  }
+
+  async remove(path: string): Promise<void> {
+    await this.send(`DELETE /home/${path}`);
+  }
+
+  private async send(line: string, body?: Buffer): Promise<Buffer | undefined> {
+    if (!this.gateway || !isRunning(this.process)) throw new Error('it is not running');
+    const response = await this.gateway.send(line, body && { body });
+    if (response.code === 'NoSuchKey' && !body) return undefined;
+    if (response.status < 300) return response.body;
+    throw new Error(`status ${response.status} ${response.code}: ${/<Message>(.*?)<\//s.exec(String(response.body))?.[1]}`);
+  }
+}

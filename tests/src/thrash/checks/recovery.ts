@@ -1,0 +1,67 @@
+import { errorMessage } from '@daos/gurt';
+
+import { Violation } from '../model/violation.js';
+import { returnToService } from '../system/repair.js';
+import type { World } from '../world.js';
+
+const RECOVERY_MS_MAX = 180_000;
+const REPEAT_MS = 8000;
+/** Advice that only shows more, or that `Recovery` follows unasked. */
+const INFORMATIVE = / (query|list-|net-test)|^systemctl start|RANK/;
+/** The system takes a moment to learn of a faulty device. */
+const UNREPORTED_POLLS_MAX = 5;
+
+/** An administrator who restarts what is down, undoes their own commands, and otherwise does only what health advises. */
+export class Recovery {
+  private readonly lastRunMs = new Map<string, number>();
+  private unreportedPolls = 0;
+
+  constructor(private readonly world: World) {}
+
+  /** Resolves when the system is healthy and `isQuiet`. */
+  async run(isQuiet: () => boolean): Promise<void> {
+    const attempt = async (): Promise<void> => {
+      const wasQuiet = isQuiet();
+      await this.advance();
+      if (!wasQuiet) throw new Error('health reports no problem, but a call or command is still waiting');
+    };
+    await this.world.eventually(RECOVERY_MS_MAX, attempt).catch((error: unknown) => {
+      throw new Violation('no recovery', errorMessage(error));
+    });
+  }
+
+  /** Takes the next step, and throws what is still wrong. */
+  private async advance(): Promise<void> {
+    const { servers, clients } = this.world;
+    servers.restartDead();
+    const absent = await servers.absentRanks();
+    if (absent.length > 0) return this.follow(`dmg system start --ranks=${absent}`, 'a rank has not joined');
+    const faulty = (await servers.devices()).find(({ isFaulty }) => isFaulty);
+    const { health, disabledRanks, disabledTargets } = await servers.pool().catch(async (error: unknown) => {
+      if (faulty) await returnToService(this.world, faulty);
+      throw error;
+    });
+    const all = health?.problems ?? [];
+    const [first] = all.filter(({ text, command }) => !text.startsWith('warning') || command.includes('list-devices'));
+    const report = all.map(({ text }) => text).join('; ');
+    const isOfPool = !this.world.configuration.hasSpareRank;
+    if (faulty && !report.includes(faulty.uuid) && ++this.unreportedPolls === UNREPORTED_POLLS_MAX && isOfPool)
+      this.world.report(new Violation('wrong health', `device ${faulty.uuid} is faulty, but health reports [${report}]`));
+    const isAdvised = all.some(({ command }) => command.includes('list-devices')) && !first?.command.includes('--watch');
+    if (faulty && (isAdvised || (!first && this.unreportedPolls >= UNREPORTED_POLLS_MAX))) await returnToService(this.world, faulty);
+    else if (!faulty && disabledTargets > 0 && (!first || /list-devices|RANK/.test(first.command)))
+      return this.follow(`dmg pool reintegrate tank --ranks=${[...(disabledRanks ?? [])]}`, report);
+    else if (first) return this.follow(first.command, report);
+    if (faulty) throw new Error(`device ${faulty.uuid} was faulty`);
+    await Promise.all(clients.map(async (client) => client.start?.()));
+  }
+
+  private async follow(command: string, problem: string): Promise<never> {
+    const { world, lastRunMs } = this;
+    if (!INFORMATIVE.test(command) && world.nowMs() > (lastRunMs.get(command) ?? -Infinity) + REPEAT_MS) {
+      await world.run(command).catch((error: unknown) => world.log(errorMessage(error)));
+      lastRunMs.set(command, world.nowMs());
+    }
+    throw new Error(`${problem}; next command: ${command}`);
+  }
+}

@@ -1,0 +1,29 @@
+import { errorMessage } from '@daos/gurt';
+
+import { Violation } from '../model/violation.js';
+import type { World } from '../world.js';
+import { tidy } from './data.js';
+
+/** Sessions expire within a minute, and old versions stay for 20 s. */
+const RECLAIM_MS_MAX = 120_000;
+/** Of a target: its header, and S3's keys. */
+const USED_BYTES_MAX = 16_384n;
+
+/** Deletes everything in `home`, and waits until the data tier is empty. */
+export async function checkSpaceReturns(world: World): Promise<void> {
+  world.snapshots = [];
+  world.standby = undefined;
+  await tidy(world);
+  await world.library.call('removeAll', []);
+  const expectEmpty = async (): Promise<void> => {
+    const { tiers, totalTargets } = await world.servers.pool();
+    const data = tiers?.at(-1);
+    const usedBytes = data && data.totalBytes - data.freeBytes;
+    if (usedBytes === undefined || usedBytes > USED_BYTES_MAX * BigInt(totalTargets))
+      throw new Error(`${usedBytes} bytes of the data tier are in use, although all files and snapshots are deleted`);
+  };
+  await world.eventually(RECLAIM_MS_MAX, expectEmpty).catch(async (error: unknown) => {
+    const leaks = await world.run('daos filesystem check tank home --flags=print,evict').catch(errorMessage);
+    throw new Violation('lost space', `${errorMessage(error)}: ${leaks}`);
+  });
+}

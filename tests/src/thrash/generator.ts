@@ -1,0 +1,86 @@
+import { seededRandom, type Random } from '@daos/gurt';
+
+import type { Coverage } from './coverage.js';
+import { OPERATIONS } from './operations/index.js';
+import type { Operation, Role } from './operations/operation.js';
+import { pick } from './pick.js';
+import type { Configuration, Plan, PlannedStep } from './plan.js';
+
+const ROUNDS = 4;
+/** How many operations of each role a round may have. One without a fault excuses no error. */
+const COUNTS: readonly (readonly [Role, readonly number[]])[] = [
+  ['owner', [1, 2, 2]],
+  ['administrator', [0, 1, 1, 1, 2]],
+  ['fault', [0, 1, 1, 2]],
+  ['user', [3, 4]],
+];
+/** Of so many random operations, the one that has met the round's others least often joins it. */
+const CANDIDATES = 3;
+const START_MS = { min: 2000, spread: 4000 };
+
+export interface GeneratorOptions {
+  readonly coverage: Coverage;
+  readonly providers: readonly string[];
+  /** Every round has these. */
+  readonly required?: readonly Operation[];
+}
+
+const CONFIGURATIONS_MAX = 1000;
+
+/** The same seed and coverage give the same plan. */
+export function generatePlan(seed: number, options: GeneratorOptions): Plan {
+  const { providers, required = [] } = options;
+  const random = seededRandom(seed);
+  for (let tried = 0; tried < CONFIGURATIONS_MAX; tried++) {
+    const configuration = configurationOf(random, providers);
+    if (required.some((operation) => operation.applies?.(configuration) === false)) continue;
+    return { seed, configuration, rounds: Array.from({ length: ROUNDS }, (_, i) => roundOf(random, configuration, i, options)) };
+  }
+  throw new Error(`no configuration supports all of ${required.map(({ name }) => name).join(', ')}: name fewer with --with`);
+}
+
+function configurationOf(random: Random, providers: readonly string[]): Configuration {
+  const oneIn = (n: number): boolean => random.below(n) === 0;
+  const [ranks, isPoolOld, targets] = [pick(random, [1, 1, 3, 3, 3, 4]), oneIn(5), pick(random, [1, 2, 2])];
+  return {
+    ranks,
+    hasServerPerRank: ranks === 3 && oneIn(3),
+    hasSpareRank: ranks === 4 && !oneIn(3),
+    targets,
+    devices: isPoolOld || oneIn(4) ? 1 : targets,
+    deviceClass: isPoolOld || oneIn(3) ? 'file' : 'kdev',
+    provider: pick(random, oneIn(3) ? providers : providers.slice(0, 1)),
+    redundancy: ranks === 1 ? 'none' : pick(random, ['none', 'replicas', 'replicas', 'replicas', 'parity', 'parity']),
+    hasChecksums: !oneIn(3),
+    isPoolSmall: oneIn(3),
+    hasQuotas: oneIn(3),
+    isPoolOld,
+  };
+}
+
+function roundOf(
+  random: Random,
+  configuration: Configuration,
+  index: number,
+  { coverage, required = [] }: GeneratorOptions,
+): PlannedStep[] {
+  const possible = OPERATIONS.filter((operation) => operation.applies?.(configuration) !== false);
+  const chosen = possible.filter((operation) => required.includes(operation) || (index === 0 && operation.isInFirstRound));
+  const novelty = ({ name }: Operation): number => chosen.reduce((sum, other) => sum + 1 / (1 + coverage.countOf(name, other.name)), 0);
+  for (const [role, counts] of COUNTS) {
+    for (let missing = pick(random, counts) - chosen.filter((one) => one.role === role).length; missing > 0; missing--) {
+      const mayBreakDevice = !chosen.some(({ breaksDevice }) => breaksDevice);
+      const left = possible.filter((one) => one.role === role && !chosen.includes(one) && (mayBreakDevice || !one.breaksDevice));
+      const candidates = Array.from({ length: CANDIDATES }, () => pick(random, left));
+      chosen.push(candidates.reduce((best, one) => (novelty(one) > novelty(best) ? one : best)));
+    }
+  }
+  return chosen.flatMap((operation) => stepsOf(random, operation)).sort((a, b) => a.atMs - b.atMs);
+}
+
+function stepsOf(random: Random, { name: operation, role, refused }: Operation): PlannedStep[] {
+  const seed = random.below(2 ** 31);
+  const atMs = role === 'user' ? 0 : START_MS.min + random.below(START_MS.spread);
+  const step: PlannedStep = { operation, variant: refused && random.below(4) === 0 ? 'interrupted' : 'plain', atMs, seed };
+  return refused && random.below(4) === 0 ? [{ operation, variant: 'refused', atMs: 0, seed }, step] : [step];
+}

@@ -1,0 +1,97 @@
+// npm run thrash: see README.md in this directory.
+import { setMaxListeners } from 'node:events';
+import { mkdirSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { isProviderUsable } from '@daos/cart/internal';
+import { errorMessage } from '@daos/gurt';
+import { HAS_LOOP_DEVICES } from '@daos/gurt/testing';
+
+import { WORKSPACE } from '../commands.js';
+import { mountObstacle } from '../mounts.js';
+import { Coverage } from './coverage.js';
+import { generatePlan } from './generator.js';
+import { OPERATIONS } from './operations/index.js';
+import { USAGE, parseOptions, type Options } from './options.js';
+import { planText, shorten, type Plan } from './plan.js';
+import { runPlan, type RunResult } from './run_plan.js';
+
+const VIOLATIONS_SHOWN_MAX = 8;
+const MINUTE_MS = 60_000;
+
+const startedAt = Date.now();
+const interruption = new AbortController();
+const { signal } = interruption;
+const covered = new Coverage();
+const results: RunResult[] = [];
+
+const pairsOf = ({ dir }: Options): string => join(dir, 'pairs.json');
+const endOf = ({ minutes }: Options): number => startedAt + minutes * MINUTE_MS;
+const hasTime = (options: Options): boolean => !signal.aborted && Date.now() < endOf(options);
+const elapsed = (): string => `${((Date.now() - startedAt) / MINUTE_MS).toFixed(1)} minutes`;
+
+async function run(plan: Plan, options: Options): Promise<RunResult> {
+  const coverage = new Coverage();
+  console.log(planText(plan));
+  const result = await runPlan(plan, { ...options, coverage, signal, endsAt: options.plan ? Infinity : endOf(options) });
+  const { violations, keptIn, calls } = result;
+  covered.add(coverage);
+  await Coverage.read(pairsOf(options)).add(coverage).write(pairsOf(options));
+  results.push(result);
+  const verdict = keptIn === undefined ? (signal.aborted ? 'was interrupted' : 'passed') : 'FAILED';
+  console.log(
+    `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${calls.succeeded} calls, ${calls.failed} errors`,
+  );
+  for (const { property, message } of violations.slice(0, VIOLATIONS_SHOWN_MAX)) console.log(`  ${property}: ${message}`);
+  const checkout = options.checkout === WORKSPACE ? '' : ` --checkout ${options.checkout}`;
+  if (keptIn !== undefined) console.log(`  every step: ${keptIn}/steps.log\n  npm run thrash -- --replay ${keptIn}/plan.json${checkout}`);
+  return result;
+}
+
+async function replay(plan: Plan, options: Options): Promise<void> {
+  let shortest = await run(plan, options);
+  const property = shortest.violations[0]?.property;
+  if (!options.shortens || property === undefined) return;
+  await shorten(shortest.plan, async (candidate) => {
+    const result = hasTime(options) ? await run(candidate, options) : undefined;
+    if (result?.violations.some((violation) => violation.property === property)) shortest = result;
+    return shortest === result;
+  });
+  console.log(`The shortest plan that failed is ${shortest.keptIn}/plan.json:\n${planText(shortest.plan)}`);
+}
+
+async function explore(options: Options): Promise<void> {
+  const providers = ['ofi+tcp', 'libfabric+tcp'].filter((provider) => isProviderUsable(provider, 'lo'));
+  let { seed } = options;
+  do await run(generatePlan(seed++, { ...options, providers, coverage: Coverage.read(pairsOf(options)) }), options);
+  while (hasTime(options));
+  const pairsAmong = (count: number): number => (count * (count - 1)) / 2;
+  const possible = pairsAmong(OPERATIONS.length) - pairsAmong(OPERATIONS.filter(({ breaksDevice }) => breaksDevice).length);
+  console.log(`${results.length} seeds in ${elapsed()}, of which ${results.filter(({ keptIn }) => keptIn).length} failed`);
+  console.log(
+    `Of ${possible} pairs of operations, ${covered.pairCount} overlapped; ${Coverage.read(pairsOf(options)).pairCount} in all runs`,
+  );
+}
+
+async function main(): Promise<number> {
+  const options = parseOptions(process.argv.slice(2));
+  if (!options) {
+    console.log(USAGE);
+    return 0;
+  }
+  const obstacle = HAS_LOOP_DEVICES ? mountObstacle() : 'it needs root and loop devices';
+  if (obstacle !== undefined) throw new Error(`cannot run here: ${obstacle}`);
+  mkdirSync(options.dir, { recursive: true });
+  setMaxListeners(0);
+  for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interruption.abort());
+  await (options.plan ? replay(options.plan, options) : explore(options));
+  return results.some(({ keptIn }) => keptIn) ? 1 : signal.aborted ? 130 : 0;
+}
+
+// Calls to a system that is gone may still be retrying.
+process.exit(
+  await main().catch((error: unknown) => {
+    console.error(`thrash: ${errorMessage(error)}`);
+    return 2;
+  }),
+);

@@ -1,0 +1,35 @@
+/** Something that explains some errors while it lasts: a fault, a limit, or an operation with documented side effects. */
+export interface Condition {
+  /** It is matched against `WHO: ERROR`. */
+  readonly explains: RegExp;
+  readonly startMs: number;
+  endMs: number;
+}
+
+export const ANY_ERROR = /./;
+export const NO_SPACE = /NOSPACE|ENOSPC|no space|InsufficientStorage|StorageFull/i;
+/** A buffered change reports its error later, and a client takes a moment to notice that a fault has ended. */
+const AFTERMATH_MS = 5000;
+/** Nothing explains these. */
+const BUG = /AssertionError|TypeError|RangeError|ReferenceError|SIGSEGV|SIGABRT|SIGBUS/;
+
+export class Conditions {
+  private readonly all: Condition[] = [];
+
+  constructor(private readonly nowMs: () => number) {}
+
+  /** It lasts until the system has healed, or until the returned function is called. */
+  begin(explains: RegExp): (aftermathMs?: number) => void {
+    const condition = { explains, startMs: this.nowMs(), endMs: Infinity };
+    this.all.push(condition);
+    return (aftermathMs = AFTERMATH_MS) => void (condition.endMs = Math.min(condition.endMs, this.nowMs() + aftermathMs));
+  }
+
+  healed(): void {
+    for (const condition of this.all) condition.endMs = Math.min(condition.endMs, this.nowMs());
+  }
+
+  explain(error: string, startMs: number, endMs: number): boolean {
+    return !BUG.test(error) && this.all.some((one) => one.startMs <= endMs && one.endMs >= startMs && one.explains.test(error));
+  }
+}

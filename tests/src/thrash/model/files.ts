@@ -1,0 +1,58 @@
+import { ABSENT, uniform, type Content, type Tree } from '../../simulation/workloads/history/ledger.js';
+
+/** A file has two halves, which are written together or singly. Each word holds the stamp of its write, mixed with its position. */
+export interface ModelFile {
+  readonly path: string;
+  readonly bytes: number;
+}
+
+export type Half = 0 | 1;
+
+const WORD_BYTES = 4;
+/** Stored in the index; within one chunk; across chunks and stripes. */
+const SIZES = [2000, 100_000, 1_200_000];
+const WRONG_SIZE = -3;
+export const UNWRITTEN = 0;
+export const HALVES: readonly Half[] = [0, 1];
+
+/** Users meet on these. */
+export const HOT_FILES: readonly ModelFile[] = SIZES.map((bytes, i) => ({ path: `hot/${i}`, bytes }));
+/** The others change rarely, so that a loss is not overwritten. Their directories spread them over the targets. */
+export const FILES: readonly ModelFile[] = [
+  ...HOT_FILES,
+  ...[...SIZES, ...SIZES, ...SIZES].map((bytes, i) => ({ path: `cold${i}/file`, bytes })),
+];
+export const LOCK_FILE = 'lock';
+
+export function bytesOf({ bytes }: ModelFile, stamp: number): Buffer {
+  const words = new Int32Array(bytes / WORD_BYTES);
+  for (let i = 0; i < words.length; i++) words[i] = stamp ^ maskOf(i);
+  return Buffer.from(words.buffer);
+}
+
+export function treeWith({ path }: ModelFile, stamp: number, halves = HALVES): Tree {
+  return new Map(halves.map((half) => [`${path}#${half}`, uniform(stamp)]));
+}
+
+/** The least and the greatest stamp of each half: they differ where a write is under way, or was interrupted. */
+export function treeOf(file: ModelFile, data: Uint8Array | undefined): Tree {
+  if (!data || data.length > file.bytes) return treeWith(file, data ? WRONG_SIZE : ABSENT);
+  const words = new Int32Array(file.bytes / WORD_BYTES);
+  new Uint8Array(words.buffer).set(data);
+  const rangeOf = (half: Half): Content => {
+    let [least, greatest] = [Infinity, -Infinity];
+    for (let i = (half * words.length) / 2; i < ((half + 1) * words.length) / 2; i++) {
+      const word = words[i] ?? 0;
+      const stamp = word === 0 ? UNWRITTEN : word ^ maskOf(i);
+      if (stamp < least) least = stamp;
+      if (stamp > greatest) greatest = stamp;
+    }
+    return [least, greatest];
+  };
+  return new Map(HALVES.map((half) => [`${file.path}#${half}`, rangeOf(half)]));
+}
+
+/** Its top bit is set, so no written word is zero. */
+function maskOf(position: number): number {
+  return Math.imul(position, 0x9e3779b1) | (1 << 31);
+}

@@ -1,0 +1,19 @@
+import { ANY_ERROR } from '../../model/conditions.js';
+import type { Operation } from '../operation.js';
+
+/** Kills one or two servers with their engines. */
+export const killHost: Operation = {
+  name: 'killHost',
+  role: 'fault',
+  async run(world, step) {
+    const { hasServerPerRank, ranks } = world.configuration;
+    world.conditions.begin(ANY_ERROR);
+    for (let count = step.pick([1, 2]); count > 0; count--) {
+      const server = step.random.below(hasServerPerRank ? ranks : 1);
+      world.log(`SIGKILL for server ${server} and its engines`);
+      await world.servers.local.killServer(server);
+      await step.think(2000);
+    }
+    await step.linger();
+  },
+};

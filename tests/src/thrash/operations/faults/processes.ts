@@ -1,0 +1,43 @@
+import { ANY_ERROR } from '../../model/conditions.js';
+import { sendSignal } from '../../system/programs.js';
+import type { World } from '../../world.js';
+import type { Operation } from '../operation.js';
+import type { Step } from '../step.js';
+
+interface Victim {
+  readonly name: string;
+  readonly pid: number | undefined;
+  readonly explains: RegExp;
+}
+
+function daemons({ servers: { local } }: World): Victim[] {
+  const engines = local.enginePids().map((pid) => ({ name: 'daos_engine', pid }));
+  const running = local.processes().filter(({ isRunning }) => isRunning);
+  return [...engines, ...running].map(({ name, pid }) => ({ name, pid, explains: ANY_ERROR }));
+}
+
+/** The failure of a client explains only its own errors. */
+function clients(world: World): Victim[] {
+  return world.clients.map(({ name, process }) => ({ name, pid: process?.pid, explains: new RegExp(`\\b${name}\\b`) }));
+}
+
+/** What does not restart by itself is restarted when the round ends. */
+function fault(name: string, signal: 'SIGKILL' | 'SIGSTOP', victimsOf: (world: World) => Victim[]): Operation {
+  async function run(world: World, step: Step): Promise<void> {
+    const victim = step.pick(victimsOf(world));
+    if (victim.pid === undefined) return;
+    world.conditions.begin(victim.explains);
+    world.log(`${signal} for ${victim.name}, process ${victim.pid}`);
+    sendSignal(victim.pid, signal);
+    await step.linger();
+    if (signal === 'SIGSTOP') sendSignal(victim.pid, 'SIGCONT');
+  }
+  return { name, role: 'fault', run };
+}
+
+export const processFaults: readonly Operation[] = [
+  fault('killDaemon', 'SIGKILL', daemons),
+  fault('pauseDaemon', 'SIGSTOP', daemons),
+  fault('killClient', 'SIGKILL', clients),
+  fault('pauseClient', 'SIGSTOP', clients),
+];

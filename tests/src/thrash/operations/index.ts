@@ -1,0 +1,33 @@
+import { drain, exclude } from './administrator/drain.js';
+import { extend } from './administrator/extend.js';
+import { replaceDisk } from './administrator/replace_disk.js';
+import { resize } from './administrator/resize.js';
+import { restartRank } from './administrator/restart_rank.js';
+import { upgrade } from './administrator/upgrade.js';
+import { deviceFaults } from './faults/devices.js';
+import { fullDisk } from './faults/full_disk.js';
+import { fullPool } from './faults/full_pool.js';
+import { killHost } from './faults/kill_host.js';
+import { processFaults } from './faults/processes.js';
+import { tightQuota } from './faults/quota.js';
+import type { Operation } from './operation.js';
+import { clone } from './owner/clone.js';
+import { increment } from './owner/increment.js';
+import { rollback } from './owner/rollback.js';
+import { snapshot } from './owner/snapshot.js';
+import { interfaces } from './users/interfaces.js';
+import { lock } from './users/lock.js';
+import { openFile } from './users/open_file.js';
+
+export const OPERATIONS: readonly Operation[] = [
+  ...[...interfaces, openFile, lock],
+  ...[snapshot, rollback, increment, clone],
+  ...[resize, extend, drain, exclude, upgrade, replaceDisk, restartRank],
+  ...[...processFaults, killHost, ...deviceFaults, fullDisk, fullPool, tightQuota],
+];
+
+export function operationNamed(name: string): Operation {
+  const found = OPERATIONS.find((operation) => operation.name === name);
+  if (!found) throw new Error(`there is no operation "${name}": choose from ${OPERATIONS.map((operation) => operation.name).join(', ')}`);
+  return found;
+}

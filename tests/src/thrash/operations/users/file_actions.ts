@@ -1,0 +1,65 @@
+import { ABSENT, textOf, type Tree } from '../../../simulation/workloads/history/ledger.js';
+import type { Access, Write } from '../../access/access.js';
+import type { Outcome } from '../../model/contents.js';
+import { HALVES, bytesOf, treeWith, type Half, type ModelFile } from '../../model/files.js';
+import type { World } from '../../world.js';
+
+/** Calls on one file through one interface, each recorded in the model. */
+export class FileActions {
+  constructor(
+    private readonly world: World,
+    private readonly access: Access,
+    private readonly file: ModelFile,
+    private readonly syncs = true,
+  ) {}
+
+  async read(): Promise<void> {
+    const startMs = this.world.nowMs();
+    await this.attempt('read', async () => this.saw(await this.world.readTree(this.access, undefined, [this.file]), startMs));
+  }
+
+  async write(mode: Write['mode'], half?: Half): Promise<void> {
+    const { world, access, file, syncs } = this;
+    const [stamp, startMs, offset] = [world.nextStamp(), world.nowMs(), ((half ?? 0) * file.bytes) / 2];
+    const data = bytesOf(file, stamp).subarray(offset, half === 0 ? file.bytes / 2 : undefined);
+    await this.change(mode, treeWith(file, stamp, half === undefined ? HALVES : [half]), async () => {
+      if (await access.write({ path: file.path, data, offset, mode, syncs })) return true;
+      this.saw(treeWith(file, ABSENT), startMs);
+      return false;
+    });
+  }
+
+  async remove(): Promise<void> {
+    await this.change('remove', treeWith(this.file, ABSENT), async () => {
+      await this.access.remove(this.file.path, this.syncs);
+      return true;
+    });
+  }
+
+  attempt(what: string, work: () => Promise<unknown>): Promise<boolean> {
+    return this.world.attempt(`${this.access.name} ${what} ${this.file.path}`, work);
+  }
+
+  saw(files: Tree, startMs: number): void {
+    const { world, access } = this;
+    world.log(`${access.name} has read ${textOf(files)} since ${startMs.toFixed(0)}`);
+    world.contents.observe({ what: access.name, files, startMs, endMs: world.nowMs() });
+  }
+
+  /** `call` returns whether it has changed the file. */
+  private async change(what: Write['mode'] | 'remove', files: Tree, call: () => Promise<boolean>): Promise<void> {
+    const { world, access, file } = this;
+    const startMs = world.nowMs();
+    // Other clients may have the old file open.
+    const endUnlink =
+      what === 'overwrite' ? undefined : world.conditions.begin(new RegExp(`${file.path}.*(ESTALE|stale file|error -116)`, 'is'));
+    const end = world.contents.begin(`${what} by ${access.name}`, files, { truncates: what === 'truncate' });
+    let outcome: Outcome = 'failed';
+    await this.attempt(what, async () => {
+      outcome = (await call()) && (this.syncs || !access.buffers) ? 'stored' : 'buffered';
+    });
+    end(outcome);
+    endUnlink?.();
+    world.log(`${access.name} ${what} ${textOf(files)} since ${startMs.toFixed(0)}: ${outcome}`);
+  }
+}

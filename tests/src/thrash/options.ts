@@ -1,0 +1,80 @@
+import { randomInt } from 'node:crypto';
+import { existsSync, readFileSync } from 'node:fs';
+import { join, resolve } from 'node:path';
+import { parseArgs } from 'node:util';
+
+import { errorMessage } from '@daos/gurt';
+import { z } from 'zod';
+
+import { WORKSPACE } from '../commands.js';
+import { operationNamed } from './operations/index.js';
+import type { Operation } from './operations/operation.js';
+import { PLAN, type Plan } from './plan.js';
+
+export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with OPERATION,...] [--checkout DIR] [--dir DIR]
+       npm run thrash -- --replay PLAN [--checkout DIR] [--dir DIR]
+       npm run thrash -- --shorten PLAN [--minutes M] [--checkout DIR] [--dir DIR]
+
+Runs users, commands and faults against each other on real systems, one for each seed. Needs root.
+  --seed N        the first seed (default: random)
+  --minutes M     begin no further round after this long (default: 10)
+  --with NAMES    put these operations into every round
+  --checkout DIR  test the programs of another built checkout
+  --dir DIR       keep failures and the counts of pairs there (default: build/thrash)
+  --replay PLAN   run the plan.json of a failure again
+  --shorten PLAN  remove its steps while the same property fails`;
+
+const SEED_MAX = 2 ** 31 - 1;
+
+export interface Options {
+  readonly seed: number;
+  readonly minutes: number;
+  readonly required: readonly Operation[];
+  readonly checkout: string;
+  readonly dir: string;
+  readonly plan: Plan | undefined;
+  readonly shortens: boolean;
+}
+
+/** Undefined for `--help`. Throws a message for the user. */
+export function parseOptions(args: readonly string[]): Options | undefined {
+  const text = { type: 'string' } as const;
+  const options = { seed: text, minutes: text, with: text, checkout: text, dir: text, replay: text, shorten: text };
+  const { values } = parseArgs({ args: [...args], options: { ...options, help: { type: 'boolean', short: 'h' } } });
+  if (values.help) return undefined;
+  const planPath = values.replay ?? values.shorten;
+  const unused = (['seed', 'with', ...(values.replay === undefined ? [] : (['minutes', 'shorten'] as const))] as const).find(
+    (name) => name in values,
+  );
+  if (planPath !== undefined && unused) throw new Error(`--${unused} does not apply to ${planPath}: leave it out`);
+  const { seed = String(randomInt(SEED_MAX)), minutes = '10' } = values;
+  if (!/^\d+$/.test(seed) || Number(seed) > SEED_MAX) throw new Error(`--seed must be a whole number up to ${SEED_MAX}, not "${seed}"`);
+  if (!/^\d+(\.\d+)?$/.test(minutes)) throw new Error(`--minutes must be a number, not "${minutes}"`);
+  const required = values.with?.split(',').map(operationNamed) ?? [];
+  if (required.filter(({ breaksDevice }) => breaksDevice).length > 1)
+    throw new Error('--with may name only one operation that breaks a device');
+  const checkout = pathOf(values.checkout ?? WORKSPACE);
+  if (!existsSync(join(checkout, 'dist/index.mjs'))) throw new Error(`${checkout} is not a built checkout: run "npm run build" there`);
+  const [dir, plan] = [
+    pathOf(values.dir ?? join(WORKSPACE, 'build/thrash')),
+    planPath === undefined ? undefined : readPlan(pathOf(planPath)),
+  ];
+  return { seed: Number(seed), minutes: Number(minutes), required, checkout, dir, plan, shortens: values.shorten !== undefined };
+}
+
+/** npm has changed the working directory. */
+function pathOf(path: string): string {
+  return resolve(process.env['INIT_CWD'] ?? '', path);
+}
+
+function readPlan(path: string): Plan {
+  try {
+    const plan = PLAN.parse(JSON.parse(readFileSync(path, 'utf8')));
+    for (const { operation } of plan.rounds.flat())
+      if (operationNamed(operation).applies?.(plan.configuration) === false) throw new Error(`${operation} needs another configuration`);
+    return plan;
+  } catch (cause) {
+    const why = cause instanceof z.ZodError ? z.prettifyError(cause) : errorMessage(cause);
+    throw new Error(`${path} is not the plan.json of a failure: ${why}`, { cause });
+  }
+}

@@ -1,0 +1,81 @@
+import { once } from 'node:events';
+import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { checkData } from './checks/data.js';
+import { Logs } from './checks/logs.js';
+import { checkSpaceReturns } from './checks/space.js';
+import type { Coverage } from './coverage.js';
+import { Violation } from './model/violation.js';
+import { operationNamed } from './operations/index.js';
+import type { Plan } from './plan.js';
+import { runRound } from './round.js';
+import { World } from './world.js';
+
+/** Of the start, a round, or the last check. */
+const PHASE_MS_MAX = 480_000;
+
+export interface RunSettings {
+  readonly checkout: string;
+  /** It gets a directory for each failure. */
+  readonly dir: string;
+  readonly coverage: Coverage;
+  /** No round but the first begins after this time. */
+  readonly endsAt: number;
+  readonly signal: AbortSignal;
+}
+
+export interface RunResult {
+  /** With the rounds that have run. */
+  readonly plan: Plan;
+  readonly violations: readonly Violation[];
+  readonly calls: World['calls'];
+  /** The plan and the logs of a failure. */
+  readonly keptIn: string | undefined;
+}
+
+/** Runs a plan on a new system, until the end of the first round with a violation. */
+export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, signal }: RunSettings): Promise<RunResult> {
+  const world = new World(mkdtempSync(join(tmpdir(), 'daos-thrash-')), checkout, whole.configuration);
+  const plan: Plan = { ...whole, rounds: [] };
+  const interrupted = once(signal, 'abort');
+  const goesOn = (): boolean => world.violations.length === 0 && !signal.aborted;
+  const logs = new Logs(world);
+  const phase = async (name: string, work: () => Promise<void>): Promise<void> => {
+    const limit = async (): Promise<void> => {
+      await world.sleep(PHASE_MS_MAX);
+      throw new Violation('hang', `${name} has not ended`);
+    };
+    world.log(`== ${name}`);
+    await Promise.race([work(), limit(), interrupted]).catch((error: unknown) =>
+      world.report(error instanceof Violation ? error : new Violation('unexplained error', `${name}: ${String(error)}`)),
+    );
+    if (existsSync(world.servers.local.folder.logDir)) logs.check();
+  };
+  try {
+    await phase('the start', async () => {
+      await world.start(whole.rounds.flat().some(({ operation }) => operationNamed(operation).fillsDisk));
+      await checkData(world);
+    });
+    for (const round of whole.rounds) {
+      if (!goesOn() || (plan.rounds.length > 0 && Date.now() > endsAt)) break;
+      await phase(`round ${plan.rounds.push(round)}`, () => runRound(world, round, coverage));
+    }
+    if (goesOn()) await phase('the deletion of all data', () => checkSpaceReturns(world));
+    const violations = [...world.violations];
+    return { plan, violations, calls: world.calls, keptIn: violations.length > 0 ? keep(world, plan, dir) : undefined };
+  } finally {
+    await world.close();
+    rmSync(world.dir, { recursive: true, maxRetries: 5 });
+  }
+}
+
+function keep(world: World, plan: Plan, dir: string): string {
+  const kept = mkdtempSync(join(dir, `seed-${plan.seed}-`));
+  const { logDir } = world.servers.local.folder;
+  if (existsSync(logDir)) cpSync(logDir, kept, { recursive: true });
+  cpSync(join(world.dir, 'steps.log'), join(kept, 'steps.log'));
+  writeFileSync(join(kept, 'plan.json'), JSON.stringify(plan, null, 1));
+  return kept;
+}

@@ -1,0 +1,107 @@
+import { execFileSync, spawnSync } from 'node:child_process';
+import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { join } from 'node:path';
+
+import { LoopDevice } from '@daos/gurt/testing';
+
+import type { Configuration } from '../plan.js';
+
+const MIB = 2 ** 20;
+const DEVICE_GIB = 1;
+/** It can be formatted, but holds no shard. */
+const SMALL_DEVICE_BYTES = 48 * MIB;
+const FILE_SYSTEM_BYTES = 6 * 1024 * MIB;
+
+/** A directory, or a block device. */
+export type Disk = string | LoopDevice;
+
+/** An entry of `bdev_list`. */
+export class Slot {
+  private plugged: Disk | undefined;
+
+  /** `intact` has the data that the engine has last written here. */
+  constructor(
+    readonly path: string,
+    public intact: Disk,
+  ) {
+    this.plug(intact);
+  }
+
+  plug(disk: Disk | undefined): void {
+    this.plugged = disk;
+    rmSync(this.path, { force: true });
+    if (disk !== undefined) symlinkSync(typeof disk === 'string' ? disk : disk.path, this.path);
+  }
+
+  /** For when the engine serves from the disk that is plugged in. */
+  accept(): void {
+    this.intact = this.plugged ?? this.intact;
+  }
+}
+
+/** The storage of all engines. */
+export class Disks {
+  /** By engine. */
+  readonly slots: Slot[][] = [];
+  /** The file systems of the metadata tiers, if they have their own. */
+  readonly mounted: string[] = [];
+  readonly loops: LoopDevice[] = [];
+  private made = 0;
+
+  constructor(
+    private readonly dir: string,
+    private readonly configuration: Configuration,
+  ) {
+    mkdirSync(dir);
+  }
+
+  /** As in `daos_server.yml`. */
+  dataTier(engine: number): object {
+    const { devices, deviceClass } = this.configuration;
+    const newSlot = (_: unknown, i: number): Slot => new Slot(join(this.dir, `slot${engine}.${i}`), this.blank());
+    const slots = (this.slots[engine] ??= Array.from({ length: devices }, newSlot));
+    return { class: deviceClass, bdev_list: slots.map(({ path }) => path), ...(deviceClass === 'file' && { bdev_size: DEVICE_GIB }) };
+  }
+
+  blank(): Disk {
+    const path = this.newPath();
+    if (this.configuration.deviceClass === 'kdev') return this.attach(path);
+    mkdirSync(path);
+    return path;
+  }
+
+  small(): Disk {
+    return this.attach(this.newPath(), SMALL_DEVICE_BYTES);
+  }
+
+  copy(disk: Disk): Disk {
+    const path = this.newPath();
+    execFileSync('cp', ['-a', '--sparse=always', typeof disk === 'string' ? disk : disk.image, path]);
+    return typeof disk === 'string' ? path : this.attach(path);
+  }
+
+  mountFileSystem(directory: string): void {
+    const { path } = this.attach(this.newPath(), FILE_SYSTEM_BYTES);
+    execFileSync('mkfs.ext4', ['-q', '-m0', '-N4096', '-Elazy_journal_init=1', path]);
+    mkdirSync(directory, { recursive: true });
+    execFileSync('mount', [path, directory]);
+    this.mounted.push(directory);
+    rmSync(join(directory, 'lost+found'), { recursive: true });
+  }
+
+  remove(): void {
+    for (const directory of this.mounted) spawnSync('umount', ['--lazy', directory]);
+    for (const loop of this.loops) loop.detach();
+    rmSync(this.dir, { recursive: true });
+  }
+
+  private newPath(): string {
+    return join(this.dir, `disk${this.made++}`);
+  }
+
+  private attach(image: string, bytes = DEVICE_GIB * 1024 * MIB): LoopDevice {
+    const loop = new LoopDevice(image, bytes);
+    this.loops.push(loop);
+    return loop;
+  }
+}

@@ -1,0 +1,186 @@
+import { appendFileSync } from 'node:fs';
+import { dirname, join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
+
+import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
+import { assert, errorMessage } from '@daos/gurt';
+
+import type { Tree } from '../simulation/workloads/history/ledger.js';
+import type { Access, Place } from './access/access.js';
+import { CommandAccess } from './access/command_access.js';
+import { MountAccess } from './access/mount_access.js';
+import { ProgramAccess } from './access/program_access.js';
+import { S3Access } from './access/s3_access.js';
+import { Conditions, NO_SPACE } from './model/conditions.js';
+import { Contents } from './model/contents.js';
+import { FILES, LOCK_FILE, bytesOf, treeOf, treeWith } from './model/files.js';
+import type { Snapshot } from './model/snapshots.js';
+import { Violation } from './model/violation.js';
+import type { Configuration } from './plan.js';
+import { Interrupted } from './system/programs.js';
+import { Servers, type Device } from './system/servers.js';
+
+/** A target with less is full: it reserves 40 MiB for aggregation, and some for mounts. */
+const FREE_BYTES_MIN = 56n << 20n;
+const POLL_MS = 1000;
+
+/** The system of one seed, its users, and the model beside them. */
+export class World {
+  readonly startedAt = Date.now();
+  readonly nowMs = (): number => performance.timeOrigin + performance.now() - this.startedAt;
+  readonly servers: Servers;
+  readonly mounts: readonly [MountAccess, MountAccess];
+  readonly library: ProgramAccess;
+  readonly s3: S3Access;
+  readonly fileCommands: CommandAccess;
+  readonly conditions = new Conditions(this.nowMs);
+  readonly violations: Violation[] = [];
+  readonly calls = { succeeded: 0, failed: 0 };
+  contents = new Contents(new Map(FILES.flatMap((file, i) => [...treeWith(file, i + 1)])), this.nowMs);
+  /** The oldest first. */
+  snapshots: Snapshot[] = [];
+  /** The snapshot that the container `standby` equals. */
+  standby: Snapshot | undefined;
+  /** As they were when the round began. */
+  devices: Device[] = [];
+  needsUpgrade: boolean;
+  private readonly stopped = new AbortController();
+  private stamp = FILES.length;
+  private daos: Daos | undefined;
+  private connected: Pool | undefined;
+
+  constructor(
+    readonly dir: string,
+    checkout: string,
+    readonly configuration: Configuration,
+  ) {
+    const { programs } = (this.servers = new Servers(dir, checkout, configuration));
+    const mount = (name: string, buffers: boolean): MountAccess => new MountAccess(name, programs, join(dir, name), buffers);
+    this.mounts = [mount('mount', false), mount('asyncMount', true)];
+    this.library = new ProgramAccess('library', programs, ['library', checkout]);
+    this.s3 = new S3Access(programs);
+    this.fileCommands = new CommandAccess(programs);
+    this.needsUpgrade = configuration.isPoolOld;
+  }
+
+  /** The interfaces that a running process serves. */
+  get clients(): Access[] {
+    return [...this.mounts, this.library, this.s3];
+  }
+
+  get isClosed(): boolean {
+    return this.stopped.signal.aborted;
+  }
+
+  /** For the thrasher's own bookkeeping. */
+  get pool(): Pool {
+    assert(this.connected, 'the world has started');
+    return this.connected;
+  }
+
+  async start(hasOwnFileSystems: boolean): Promise<void> {
+    const { servers, library } = this;
+    await servers.start(hasOwnFileSystems);
+    this.daos = await daosInit({ agentDir: servers.local.agentDir });
+    this.connected = await this.daos.poolConnect('tank', { reconnect: true });
+    await this.resetQuotas();
+    await Promise.all(this.clients.map(async (client) => client.start?.()));
+    const create = (path: string, data: Uint8Array): Promise<boolean> =>
+      library.write({ path, data, offset: 0, mode: 'truncate', syncs: false });
+    for (const [i, file] of FILES.entries()) {
+      await library.call('mkdir', [dirname(file.path)]);
+      await create(file.path, bytesOf(file, i + 1));
+    }
+    await create(LOCK_FILE, new Uint8Array(0));
+  }
+
+  async resetQuotas(): Promise<void> {
+    const limit = this.configuration.hasQuotas ? '1GiB' : '0';
+    await this.withHome((home) => home.setProps({ quota: limit, total_quota: limit }));
+  }
+
+  async withHome<T>(work: (home: Container) => Promise<T>): Promise<T> {
+    await using home = await this.pool.contOpen('home', { mode: 'rw' });
+    return await work(home);
+  }
+
+  nextStamp(): number {
+    return ++this.stamp;
+  }
+
+  async readTree(access: Access, place?: Place, files = FILES): Promise<Tree> {
+    const found = await access.read(
+      files.map(({ path }) => path),
+      place,
+    );
+    return new Map(files.flatMap((file, i) => [...treeOf(file, found[i])]));
+  }
+
+  /** Runs a command, and logs it. */
+  async run(...[line, options]: Parameters<Servers['programs']['run']>): Promise<string> {
+    this.log(`$ ${String(line)}`);
+    return String(await this.servers.programs.run(line, options));
+  }
+
+  /** Returns whether the work has succeeded. Its error is a violation unless something explains it. */
+  async attempt(who: string, work: () => Promise<unknown>): Promise<boolean> {
+    const startMs = this.nowMs();
+    try {
+      await work();
+      this.calls.succeeded++;
+      return true;
+    } catch (error) {
+      this.stopped.signal.throwIfAborted();
+      this.calls.failed++;
+      const text = `${who}: ${String(error)}`;
+      if (error instanceof Violation) this.report(error);
+      else if (error instanceof Interrupted || (await this.isExplained(text, startMs))) this.log(text);
+      else this.report(new Violation('unexplained error', text));
+      return false;
+    }
+  }
+
+  /** Repeats the work until it succeeds. Throws its last error after that long, and a violation at once. */
+  async eventually<T>(timeoutMs: number, work: () => Promise<T>): Promise<T> {
+    for (let [endMs, last] = [this.nowMs() + timeoutMs, '']; ; await this.sleep(POLL_MS)) {
+      try {
+        return await work();
+      } catch (error) {
+        if (error instanceof Violation || this.nowMs() > endMs) throw error;
+        if (errorMessage(error) !== last) this.log(`not yet: ${(last = errorMessage(error))}`);
+      }
+    }
+  }
+
+  report(violation: Violation): void {
+    this.violations.push(violation);
+    this.log(`VIOLATION (${violation.property}): ${violation.message}`);
+  }
+
+  log(text: string): void {
+    if (this.isClosed) return;
+    const time = `${new Date().toTimeString().slice(0, 8)} ${this.nowMs().toFixed(0).padStart(7)}`;
+    appendFileSync(join(this.dir, 'steps.log'), `${time} ${text.replaceAll('\n', ' | ')}\n`);
+  }
+
+  /** Throws once the world is closed, which ends all loops. */
+  sleep(ms: number): Promise<void> {
+    return sleep(ms, undefined, { signal: this.stopped.signal });
+  }
+
+  async close(): Promise<void> {
+    this.stopped.abort();
+    await Promise.race([this.daos?.close().catch(() => undefined), sleep(POLL_MS)]);
+    await this.servers.close();
+    for (const mount of this.mounts) mount.unmount();
+  }
+
+  private async isExplained(error: string, startMs: number): Promise<boolean> {
+    if (this.conditions.explain(error, startMs, this.nowMs())) return true;
+    if (!NO_SPACE.test(error)) return false;
+    const freeBytes = (await this.servers.pool().catch(() => undefined))?.tiers?.at(-1)?.minBytes;
+    if (freeBytes === undefined || freeBytes >= FREE_BYTES_MIN) return false;
+    this.conditions.begin(NO_SPACE)();
+    return true;
+  }
+}

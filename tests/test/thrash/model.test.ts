@@ -1,0 +1,87 @@
+import { Coverage } from '../../src/thrash/coverage.js';
+import { generatePlan } from '../../src/thrash/generator.js';
+import { ANY_ERROR, Conditions } from '../../src/thrash/model/conditions.js';
+import { Contents } from '../../src/thrash/model/contents.js';
+import { HOT_FILES, bytesOf, treeOf, treeWith } from '../../src/thrash/model/files.js';
+import { OPERATIONS, operationNamed } from '../../src/thrash/operations/index.js';
+import { parseOptions } from '../../src/thrash/options.js';
+import { PLAN, shorten } from '../../src/thrash/plan.js';
+
+const file = HOT_FILES[0]!;
+const planOf = (seed: number, coverage = new Coverage()) => generatePlan(seed, { coverage, providers: ['ofi+tcp'] });
+
+describe('the model of contents', () => {
+  const torn = Buffer.concat([bytesOf(file, 2).subarray(0, 400), bytesOf(file, 1).subarray(400)]);
+  const shifted = Buffer.concat([bytesOf(file, 2).subarray(4), bytesOf(file, 2).subarray(0, 4)]);
+
+  it.each([
+    ['the new bytes', 'stored', true, bytesOf(file, 2)],
+    ['the old bytes', 'stored', false, bytesOf(file, 1)],
+    ['a mixture', 'stored', false, torn],
+    ['misplaced bytes', 'stored', false, shifted],
+    ['an empty file', 'stored', false, Buffer.alloc(0)],
+    ['no file', 'stored', false, undefined],
+    ['the old bytes', 'buffered', true, bytesOf(file, 1)],
+    ['a mixture', 'failed', true, torn],
+    ['an empty file', 'failed', true, Buffer.alloc(0)],
+  ] as const)('allows %s after a truncating write is %s: %s', (_, outcome, isAllowed, data) => {
+    let now = 0;
+    const contents = new Contents(treeWith(file, 1), () => ++now);
+    contents.begin('a write', treeWith(file, 2), { truncates: true })(outcome);
+    contents.observe({ what: 'a read', files: treeOf(file, data), startMs: ++now, endMs: ++now });
+    if (isAllowed) expect(() => contents.verify()).not.toThrow();
+    else expect(() => contents.verify()).toThrow(/instead of/);
+  });
+});
+
+it('a condition explains its own errors until the system has healed, and never a bug', () => {
+  const conditions = new Conditions(() => 10);
+  conditions.begin(/EBUSY/);
+  expect(['EBUSY', 'EIO'].map((error) => conditions.explain(error, 20, 30))).toEqual([true, false]);
+  conditions.begin(ANY_ERROR);
+  expect([conditions.explain('AssertionError', 20, 30), conditions.explain('EIO', 1, 9)]).toEqual([false, false]);
+  conditions.healed();
+  expect([conditions.explain('EIO', 5, 30), conditions.explain('EIO', 20, 30)]).toEqual([true, false]);
+});
+
+describe('plans', () => {
+  it('survive their file, break one device at a time, and reach every operation and variant', () => {
+    const plans = Array.from({ length: 200 }, (_, seed) => planOf(seed));
+    for (const plan of plans) expect(PLAN.parse(JSON.parse(JSON.stringify(plan)))).toEqual(planOf(plan.seed));
+    const rounds = plans.flatMap((plan) => plan.rounds);
+    const breaking = rounds.map((steps) => steps.filter((one) => one.variant !== 'refused' && operationNamed(one.operation).breaksDevice));
+    expect(Math.max(...breaking.map(({ length }) => length))).toBe(1);
+    const reached = new Set(rounds.flat().map(({ operation, variant }) => `${operation} ${variant}`));
+    expect(reached.size).toBe(OPERATIONS.length + 2 * OPERATIONS.filter(({ refused }) => refused).length);
+  });
+
+  it('cover more pairs if they know the earlier ones', async () => {
+    const pairsOf = async (remembers: boolean) => {
+      const coverage = new Coverage();
+      for (let seed = 0; seed < 10; seed++)
+        for (const steps of planOf(seed, remembers ? coverage : undefined).rounds)
+          await Promise.all(steps.map(({ operation }) => coverage.during(operation, async () => undefined)));
+      return coverage.pairCount;
+    };
+    expect(await pairsOf(true)).toBeGreaterThan(await pairsOf(false));
+  });
+
+  it('are shortened to the steps that a failure needs', async () => {
+    const plan = planOf(1);
+    const needed = [plan.rounds[1]![0]!, plan.rounds[3]![2]!];
+    const { rounds } = await shorten(plan, async (candidate) => needed.every((step) => candidate.rounds.flat().includes(step)));
+    expect(rounds).toEqual(needed.map((step) => [step]));
+  });
+});
+
+it.each([
+  ['--seed x', /whole number/],
+  ['--minutes 1h', /must be a number/],
+  ['--with nothing', /choose from mount/],
+  ['--with staleDisk,missingDisk', /only one/],
+  ['--checkout /nonexistent', /not a built checkout/],
+  ['--replay /dev/null', /not the plan.json/],
+  ['--replay plan.json --seed 1', /does not apply/],
+])('the options %s are refused', (line, message) => {
+  expect(() => parseOptions(line.split(' '))).toThrow(message);
+});
