@@ -51,7 +51,8 @@ async function withRestoredKeys(
   };
   const options = {
     label,
-    props: { rd_fac: '0', acl: ['A::OWNER@:rwdtTaAo'] },
+    // It keeps its rd_fac, which is part of the ID by which its tables are found.
+    props: { acl: ['A::OWNER@:rwdtTaAo'] },
     keepsOwner: false,
     signal,
     notice: (text: string) => io.notice(text),
