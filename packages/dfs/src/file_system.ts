@@ -1,5 +1,5 @@
 import type { ArrayObject, Container, DaosObject, FileMetrics, NearIds, Transaction, Tx } from '@daos/client';
-import { DaosError, objectClassParse, objectIdClassId, type Epoch, type ObjectId } from '@daos/common';
+import { DaosError, objectClassParse, objectIdClassId, objectIdEncode, type Epoch, type ObjectId } from '@daos/common';
 
 import { DfsError, errorOfCall, unlessDer } from './error.js';
 import { FolderCache } from './folder_cache.js';
@@ -232,4 +232,9 @@ export function checkInodeFields(fields: InodeNumbers, syscall: string, path: st
 /** Now, in Unix nanoseconds. */
 export function nowNs(): bigint {
   return BigInt(Date.now()) * 1_000_000n;
+}
+
+/** DER_INVAL if a default class for new entries is too weak for the container's `rd_fac`: every create would fail. 0 is no class. */
+export function checkDefaultClasses(container: Container, ...ids: readonly number[]): void {
+  for (const id of ids) if (id !== 0) container.objOpen(objectIdEncode({ hi: 0n, lo: 0n }, OTYPE_DIRECTORY, id >>> 24, id & 0xffff));
 }

@@ -5,7 +5,7 @@ import { DfsDirectory } from './handles/directory.js';
 import { Dfs } from './dfs.js';
 import { entryFetch, entryWrite } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
-import { FileSystem, classId, nowNs } from './file_system.js';
+import { FileSystem, checkDefaultClasses, classId, nowNs } from './file_system.js';
 import {
   CHUNK_SIZE_DEFAULT,
   CHUNK_SIZE_MAX,
@@ -156,6 +156,7 @@ export function newSuperblock(options: DfsFormat, path: string): Superblock {
 
 async function format(pool: Pool, uuid: Uuid, superblock: Superblock, owner?: Pick<Inode, 'uid' | 'gid'>): Promise<void> {
   await using container = await pool.contOpen(uuid, { mode: 'rw' });
+  checkDefaultClasses(container, superblock.directoryClass, superblock.fileClass);
   const rootOid = container.generateOid(ROOT_OID, OTYPE_DIRECTORY, { hints: hintOf(superblock.hints, false) });
   const superblockOid = container.generateOid(SUPERBLOCK_OID, OTYPE_DIRECTORY);
   await container.setProps({ roots: [superblockOid, rootOid].map((oid) => `${oid.hi}.${oid.lo}`).join(',') });

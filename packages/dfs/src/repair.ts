@@ -5,7 +5,7 @@ import type { DfsDirectory } from './handles/directory.js';
 import type { EntryPlace } from './handles/handle.js';
 import { entryChange, entryFetch } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
-import { checkedChunkSize, nowNs } from './file_system.js';
+import { checkedChunkSize, checkDefaultClasses, nowNs } from './file_system.js';
 import { AKEY_SYMLINK, OTYPE_FILE, ROOT_NAME, SPECIAL_TYPES, SUPERBLOCK_DKEY, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG } from './layout.js';
 import { decodeSuperblock, isFile, isSuperblockLost, type Inode } from './layout.js';
 import { fetchSuperblock, insertRoot, newSuperblock, readRoots, writeSuperblock, type DfsFormat } from './mount.js';
@@ -30,6 +30,7 @@ export async function dfsRecreateSuperblock(container: Container, format: DfsFor
       decodeSuperblock(stored);
       throw new DfsError('EEXIST', 'fix-sb', label, 'the container already has a superblock');
     }
+    checkDefaultClasses(container, superblock.directoryClass, superblock.fileClass);
     await object.punchDkey(undefined, SUPERBLOCK_DKEY);
     await writeSuperblock(object, superblock);
     if (!(await entryFetch(object, ROOT_NAME))) await insertRoot(object, root);

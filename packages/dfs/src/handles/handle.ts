@@ -3,7 +3,7 @@ import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
 import { FileLink, entryChange, entryFetchXattr, givenFields, type FoundEntry, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
-import { checkedChunkSize, checkInodeFields, classId, nowNs, permissions, type FileSystem } from '../file_system.js';
+import { checkedChunkSize, checkDefaultClasses, checkInodeFields, classId, nowNs, permissions, type FileSystem } from '../file_system.js';
 import { S_IFMT, S_ISVTX, isDirectory, isSymlink, type Inode } from '../layout.js';
 import { changeNames } from '../names/change.js';
 import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
@@ -185,6 +185,8 @@ export abstract class DfsHandle {
     const { size, uid, gid, mtimeNs, atimeNs } = change;
     const mode = this.checkedMode(change.mode);
     const creation = this.checkedCreation(change);
+    const { objectClass } = creation;
+    if (objectClass) await dfsCall('setattr', this.path, async () => checkDefaultClasses(this.fs.container, objectClass));
     if (size !== undefined) await dfsCall('setattr', this.path, () => this.resize(size));
     return givenFields({ mode, ...creation, uid, gid, mtimeNs, atimeNs: this.fs.superblock.extension ? atimeNs : undefined });
   }
