@@ -99,7 +99,7 @@ describe('files by command, as a user types them', () => {
     ├── link -> notes.txt
     └── notes.txt
 
-3 folders, 4 files
+3 directories, 4 files
 `,
     );
     await typed('daos fs get daos://tank/home/archive/old/photos back && diff -r --no-dereference photos back');

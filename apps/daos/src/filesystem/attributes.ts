@@ -79,6 +79,8 @@ export async function setAttributes(context: VerbContext): Promise<VerbResult> {
       } else if (chunkSize !== undefined || oclass !== undefined) {
         refuseFile(context, existing, chunkSize === undefined ? 'object class' : 'chunk size');
         await files.setAttributes(encodeByteText(place.path), chosen);
+      } else {
+        context.io.notice(`${place.path} is unchanged: specify --chunk-size or --oclass`);
       }
     } catch (error) {
       throw errnoFailure('set-attr failed', error);

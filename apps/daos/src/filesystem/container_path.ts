@@ -68,6 +68,10 @@ export function errnoText(code: ErrnoName): string {
 /** `get-attr failed: errno 2 (No such file or directory)`, as DAOS says it. */
 export function errnoFailure(what: string, error: unknown): Error {
   if (!isDfsError(error)) return new ContextError(what, error);
-  const parts = [what, `errno ${ERRNO[error.code]} (${errnoText(error.code)})`, explanationOf(error)];
+  const parts = [
+    what,
+    `errno ${ERRNO[error.code]} (${errnoText(error.code)})`,
+    explanationOf(error) ?? (error.cause === undefined && error.detail),
+  ];
   return new Error(parts.filter(Boolean).join(': '), { cause: error });
 }

@@ -2,6 +2,7 @@ import type { VerbContext, VerbResult } from '@daos/control/cli';
 import type { DfsDirectory } from '@daos/dfs';
 
 import { resolvePlace } from '../place.js';
+import { counted } from './counted.js';
 import { entriesOf, entryFor, entryJson, humanSize, openFolder, shown, type Entry } from './entries.js';
 import { failPlace, forEachWord } from './failure.js';
 import { withMounts } from './mounts.js';
@@ -25,7 +26,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
       json.push({ name: word, type: 'folder', contents: await drawing.below(folder, '', 1).catch(failPlace(word)) });
     }),
   );
-  context.io.print(`\n${counted(drawing.folders, 'folder')}, ${counted(drawing.files, 'file')}\n`);
+  context.io.print(`\n${counted(drawing.folders, 'directory', 'directories')}, ${counted(drawing.files, 'file', 'files')}\n`);
   return { json };
 }
 
@@ -67,8 +68,4 @@ class Drawing {
     const size = this.context.options.humanReadable === true && stat.isFile() ? `[${humanSize(stat.size).padStart(4)}]  ` : '';
     return `${size}${shown(name)}${target === undefined ? '' : ` -> ${shown(target)}`}`;
   }
-}
-
-function counted(count: number, what: string): string {
-  return `${count} ${what}${count === 1 ? '' : 's'}`;
 }

@@ -97,6 +97,9 @@ async function led(context: VerbContext, order: LedOrder): Promise<VerbResult> {
     const text = lines.length === 0 ? 'No devices found\n' : `Devices\n${indentText(lines.join(''))}`;
     context.io.print(formatBanner(hostsText(hosts)) + indentText(text));
   }
+  if (order.action !== 'check' && groups.some(({ value }) => value.some(({ led_state }) => led_state === 'NA'))) {
+    context.io.notice('led identify has no effect on a device with LED:NA: find its disk by the path in TrAddr');
+  }
   const json = { host_errors: results.errors.toJson(), host_storage_map: smdMap(groupHosts(results, smdInfo)) };
   failOnHostErrors(context, results.errors, json);
   return { json };

@@ -44,6 +44,7 @@ export async function fixEntry(context: VerbContext): Promise<VerbResult> {
   const place = entryPlace(context, 'name');
   const { type, chunkSize } = context.options;
   if (place.path === '/') throw new UsageError('the root has no entry to fix; see "daos filesystem fix-root"');
+  if (type !== true && chunkSize === undefined) context.io.notice(`${place.path} is unchanged: specify --type or --chunk-size`);
   const fix = async (container: Parameters<typeof dfsMount>[0]): Promise<void> => {
     await using files = await dfsMount(container, { mode: 'rw' });
     const parts = splitPath(place.path);

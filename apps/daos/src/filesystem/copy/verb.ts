@@ -3,6 +3,7 @@ import { InterruptedError, UsageError, VerbFailure, type VerbContext, type VerbR
 
 import { isDaosUri } from '../../daos_uri.js';
 import { lastName, pathBelow } from '../../place.js';
+import { counted } from '../counted.js';
 import { CopyError, daosErrorOf, reasonText } from './copy_error.js';
 import { runCopy, type CopyReport, type CopyRequest } from './run_copy.js';
 import { ConnectError, containerPlaceOf, localEnd } from './tree_end.js';
@@ -126,8 +127,4 @@ function reportJson({ source, target, stats }: CopyReport): unknown {
       ...(stats.vanished > 0 && { num_vanished: stats.vanished }),
     },
   };
-}
-
-function counted(count: number, one: string, many: string): string {
-  return `${count} ${count === 1 ? one : many}`;
 }

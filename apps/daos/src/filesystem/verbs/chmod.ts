@@ -19,7 +19,8 @@ export async function chmod(context: VerbContext): Promise<VerbResult> {
   const { mode, path, dfsPath } = context.options;
   const hasPaths = words.length > 0 && path === undefined && dfsPath === undefined;
   if (typeof mode !== 'number') {
-    if (!hasPaths || words.length < 2) throw new UsageError("the required flag `-m, --mode' was not specified");
+    if (!hasPaths) throw new UsageError("the required flag `-m, --mode' was not specified");
+    if (words.length < 2) throw new UsageError('specify a mode and a path, as in: chmod 640 daos://POOL/CONTAINER/PATH');
     return changeAll(context, words.slice(1), 'target', modeChange(words[0] ?? ''));
   }
   const change: Change = (stat) => (stat.isSymbolicLink() ? undefined : { mode });
