@@ -40,7 +40,8 @@ export class Machines {
     private readonly pid: number,
   ) {}
 
-  static async start(names: readonly string[], shared: string): Promise<Machines> {
+  /** With `hasWorkspace`, they can read the workspace, and run its programs. */
+  static async start(names: readonly string[], shared: string, { hasWorkspace = false } = {}): Promise<Machines> {
     const folder = mkdtempSync(join(tmpdir(), 'daos-machines-'));
     const namespaces = ['--mount', '--net', '--pid', '--fork', '--kill-child', '--mount-proc', '--propagation', 'private'];
     const holder = spawn('unshare', [...namespaces, 'sh', '-c', REAPER], { stdio: 'ignore' });
@@ -61,6 +62,7 @@ export class Machines {
         `mount -t overlay overlay -o ${layers} ${root}`,
         // the workspace first: it may be below /tmp
         ...[WORKSPACE.slice(1), 'run', 'tmp'].map((path) => `mount -t tmpfs tmpfs ${root}/${path}`),
+        ...(hasWorkspace ? [`mkdir -p ${root}${WORKSPACE}`, `mount --bind -o ro ${WORKSPACE} ${root}${WORKSPACE}`] : []),
         `mount -t proc proc ${root}/proc`,
         // what this host was interrupted at is not theirs to finish
         `rm -f ${root}/var/lib/dpkg/updates/*`,

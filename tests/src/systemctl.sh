@@ -28,7 +28,9 @@ start() {
     name=$(value "${place%%:*}")
     [ -z "$name" ] || install -d -o "$user" -g "$user" "${place#*:}/$name"
   done
-  setsid setpriv --reuid "$user" --regid "$user" --init-groups $(value ExecStart) > "/run/$unit.log" 2>&1 < /dev/null &
+  for variables in $(value EnvironmentFile | grep -v '^-'); do . "$variables"; done
+  eval "set -- $(value ExecStart)"
+  setsid setpriv --reuid "$user" --regid "$user" --init-groups "$@" > "/run/$unit.log" 2>&1 < /dev/null &
   echo $! > "$pid"
 }
 
