@@ -23,7 +23,8 @@ async function openElsewhere(folder: string): Promise<number | undefined> {
     // processes of others, and those that ended meanwhile, show nothing
     for (const fd of await readdir(fds).catch(() => [])) {
       const target = await readlink(join(fds, fd)).catch(() => '');
-      if (target.startsWith(prefix)) return pid;
+      // daos_server keeps the system database open while its engines are stopped
+      if (target.startsWith(prefix) && !target.startsWith(`${prefix}control_raft/`)) return pid;
     }
   }
   return undefined;
