@@ -10,7 +10,8 @@ import type { Step } from './transcript.js';
 export const HOSTS = ['storage1', 'storage2', 'storage3', 'desk', 'laptop'] as const;
 
 const SHELL = join(WORKSPACE, 'tests/src/transcript/shell.sh');
-const STEP_SECONDS_MAX = 150;
+/** `daos pool autotest` alone can take 30 s for each of its steps. */
+const STEP_SECONDS_MAX = 600;
 const REPEAT_MS = 1000;
 const OUTPUT_CHARS_MAX = 2000;
 /** What JavaScript prints in place of a missing value. */

@@ -9,7 +9,7 @@ import { HOSTS, play } from '../../src/transcript/player.js';
 import { shippedCommands } from '../../src/transcript/shipped_commands.js';
 import { TranscriptParser } from '../../src/transcript/transcript.js';
 
-const TIMEOUT_MS = 900_000;
+const TIMEOUT_MS = 3_600_000;
 const missing = machinesMissing() ?? mountObstacle();
 const transcripts = new TranscriptParser(await shippedCommands(), manualExamples()).readAll();
 
