@@ -18,10 +18,13 @@ interface Case {
   readonly isCopy?: boolean;
   readonly isUnclean?: boolean;
   readonly wasRefilled?: boolean;
+  /** Of the pool map, once the leader has said whether the container is unclean. */
+  readonly laterVersion?: number;
 }
 
 /** What rank 0 does with a wide transaction. Ranks 0 to 2 are in service. */
-async function decide({ participants, says, isCopy = true, isUnclean = true, wasRefilled = false }: Case) {
+async function decide({ participants, says, isCopy = true, isUnclean = true, wasRefilled = false, laterVersion = 5 }: Case) {
+  let version = 5;
   let outcome = 'waits';
   const dtx = {
     ...TRY,
@@ -45,9 +48,9 @@ async function decide({ participants, says, isCopy = true, isUnclean = true, was
     clock: systemClock,
     peers: { commit: async () => undefined, abort: async () => undefined, check: async ({ rank }) => [says[rank] ?? UNDECIDED] },
     now: () => 9n,
-    mapVersion: () => 5,
+    mapVersion: () => version,
     isHere: ({ rank }) => rank === 0,
-    isUnclean: async () => isUnclean,
+    isUnclean: async () => ((version = laterVersion), isUnclean),
     inService: async (_, targets) => targets.filter(({ rank }) => rank <= 2),
     members: async () => [0, 1, 2].map((rank) => ({ ...targetOf(rank), since: wasRefilled ? 4 : 1 })),
     withShard: async (_, work) => work(shard),
@@ -79,6 +82,12 @@ describe('a transaction with a lost participant', () => {
   it('is in doubt only in an unclean container', async () => {
     expect(await decide({ ...lost, says: { 1: PREPARED } })).toEqual({ outcome: 'waits', isInDoubt: true, vote: PREPARED });
     expect(await decide({ ...lost, says: {}, isUnclean: false })).toMatchObject({ outcome: 'waits', isInDoubt: false });
+  });
+
+  it('asks a participant whose return has made the container healthy meanwhile', async () => {
+    const healthy = { participants: [9, 0], says: { 9: UNKNOWN }, isCopy: false, isUnclean: false };
+    expect(await decide(healthy)).toMatchObject({ outcome: 'commits' });
+    expect(await decide({ ...healthy, laterVersion: 7 })).toMatchObject({ outcome: 'aborts' });
   });
 
   it('aborts if another participant does not know it, unless that was refilled since', async () => {

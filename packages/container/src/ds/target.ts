@@ -457,7 +457,9 @@ export function dsContPlacement(xs: TargetXstream, pool: Uuid, container: Uuid):
 
 /** Asks the leader. DER_NONEXIST when the container is gone, DER_UNREG from a release that cannot tell. */
 export async function dsContIsUnclean(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<boolean> {
-  return (await xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container })).isUnclean;
+  const { isUnclean, healthyVersion } = await xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container });
+  // it has recovered only under a map that this target does not have yet
+  return isUnclean || healthyVersion > dsPoolChildLookup(xs, pool).mapVersion;
 }
 
 /** Marks a container unclean because a rebuild cannot restore one of its objects. DER_NONEXIST when it is gone. */

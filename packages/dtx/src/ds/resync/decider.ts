@@ -62,7 +62,8 @@ export class DtxDecider {
     const isIncomplete = ({ isWide, isCommitted, participants }: OpenDtx): boolean =>
       isWide === true && !isCommitted && !participants.every(serves);
     const isUnclean = open.some(isIncomplete) && (await this.host.isUnclean(place).catch(() => undefined));
-    const needsAll = isUnclean ?? true;
+    // Under a later map, the container may be healthy just because the missing participants are back.
+    const needsAll = this.host.mapVersion(place) !== version || (isUnclean ?? true);
     const copies = open.filter(({ isCopy, participants }) => isCopy && (!needsAll || participants.some(serves)));
     for (const dtx of open) {
       const { id, epoch } = dtx;
