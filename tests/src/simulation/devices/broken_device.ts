@@ -72,6 +72,8 @@ export class BrokenDevice {
     if (this.repairing) return this.repairing;
     const { witness } = this;
     await this.eventually('data with an intact copy is unreadable', async () => {
+      // Passing I/O errors may have made the device with the other copy faulty too.
+      await this.admin.returnDevices();
       await this.admin.undoRemovals();
       await witness.read();
     });
