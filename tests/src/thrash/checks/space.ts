@@ -15,6 +15,7 @@ export async function checkSpaceReturns(world: World): Promise<void> {
   world.standby = undefined;
   await tidy(world);
   await world.library.call('removeAll', []);
+  if (world.strandedWrites > 0) await freeStranded(world);
   const expectEmpty = async (): Promise<void> => {
     const { tiers, totalTargets } = await world.servers.pool();
     const data = tiers?.at(-1);
@@ -26,4 +27,13 @@ export async function checkSpaceReturns(world: World): Promise<void> {
     const leaks = await world.run('daos filesystem check tank home --flags=print,evict').catch(errorMessage);
     throw new Violation('lost space', `${errorMessage(error)}: ${leaks}`);
   });
+}
+
+async function freeStranded(world: World): Promise<void> {
+  world.conditions.begin(/NO_HDL|BUSY/);
+  const report = await world.run('daos filesystem check tank home --flags=print,remove,evict');
+  const leaked = Number(/leaked OIDs in namespace = (\d+)/.exec(report)?.[1]);
+  const text = `${leaked} objects have leaked, and ${world.strandedWrites} writes may have followed a removal`;
+  world.log(text);
+  if (!(leaked <= world.strandedWrites)) throw new Violation('lost space', text);
 }

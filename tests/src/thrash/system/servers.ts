@@ -117,7 +117,7 @@ export class Servers {
   }
 
   private systemOf(checkout: string, provider: string | undefined): LocalSystem {
-    const { ranks, targets, hasServerPerRank } = this.configuration;
+    const { ranks, targets, hasServerPerRank, isPoolOld } = this.configuration;
     const status = (): object => {
       const processes = this.local.processes().map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null }));
       return { state: 'running', pid: process.pid, addresses: {}, processes };
@@ -128,7 +128,8 @@ export class Servers {
       ...(hasServerPerRank ? { servers: ranks } : { engines: ranks }),
       targets,
       provider,
-      capacity: 1n,
+      // of the default pool, which only the first start creates
+      capacity: isPoolOld && provider !== undefined ? undefined : 1n,
       engineEnv: { ...ENGINE_ENV, ...FAST_DETECTION },
       dataTier: (engine) => this.disks.dataTier(engine),
       onRequest: async () => JSON.stringify(status()),

@@ -46,20 +46,26 @@ export class FileActions {
     world.contents.observe({ what: access.name, files, startMs, endMs: world.nowMs() });
   }
 
+  wroteInPlace(openedMs: number): void {
+    const { world, file } = this;
+    if (world.conditions.explain(`${file.path} ESTALE`, openedMs, world.nowMs())) world.strandedWrites++;
+  }
+
   /** `call` returns whether it has changed the file. */
   private async change(what: Write['mode'] | 'remove', files: Tree, call: () => Promise<boolean>): Promise<void> {
     const { world, access, file } = this;
     const startMs = world.nowMs();
     // Other clients may have the old file open.
     const endUnlink =
-      what === 'overwrite' ? undefined : world.conditions.begin(new RegExp(`${file.path}.*(ESTALE|stale file|error -116)`, 'is'));
+      what === 'overwrite' || what === 'truncate' ? undefined : world.conditions.begin(new RegExp(`${file.path}.*(ESTALE|stale file|error -116)`, 'is'));
     const end = world.contents.begin(`${what} by ${access.name}`, files, { truncates: what === 'truncate' });
     let outcome: Outcome = 'failed';
     await this.attempt(what, async () => {
       outcome = (await call()) && (this.syncs || !access.buffers) ? 'stored' : 'buffered';
     });
     end(outcome);
-    endUnlink?.();
+    if (endUnlink) endUnlink();
+    else this.wroteInPlace(startMs);
     world.log(`${access.name} ${what} ${textOf(files)} since ${startMs.toFixed(0)}: ${outcome}`);
   }
 }
