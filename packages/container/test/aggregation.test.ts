@@ -93,6 +93,12 @@ describe('aggregation of a pool on one target', () => {
     const [found] = await container.fetch({ ...AT, epoch, iods: IODS });
     return Buffer.from(found?.pieces[0]?.data ?? []).toString();
   };
+  /** Leaves work that uses up the credits of several slices, however fast the host is. */
+  const overwriteManyKeys = async (): Promise<void> => {
+    const keys = Array.from({ length: 100 }, (_, i) => Buffer.from(`key ${i}`));
+    for (const epoch of [1n, 2n])
+      await Promise.all(keys.map((dkey) => container.update({ ...AT, dkey, epoch, iods: IODS, values: [Buffer.from('k')] })));
+  };
   /** Single values at 10, 20, 30 and 40. */
   const history4 = async (): Promise<void> => {
     for (const [epoch, text] of [
@@ -245,7 +251,7 @@ describe('aggregation of a pool on one target', () => {
     const other = uuidGenerate();
     await vos.containerCreate(other);
     const small = vos.containerOpen(other);
-    await Promise.all(Array.from({ length: 100 }, (_, i) => container.punch({ ...AT, dkey: Buffer.from(`${i}`), epoch: 1n })));
+    await overwriteManyKeys();
     let nowMs = performance.now();
     const clock = jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += 0.1));
     ownTurns.yield = async () => {
@@ -339,8 +345,7 @@ describe('aggregation of a pool on one target', () => {
     await vos.containerOpen(other).update({ ...AT, epoch: 1n, iods: IODS, values: [Buffer.from('o')] });
     const epochs = Array.from({ length: 500 }, (_, i) => BigInt(2 * i + 1));
     await Promise.all(epochs.flatMap((epoch) => [write(epoch, 'a'), container.punch({ ...AT, epoch: epoch + 1n })]));
-    const keys = Array.from({ length: 100 }, (_, i) => Buffer.from(`key ${i}`));
-    await Promise.all(keys.map((dkey) => container.update({ ...AT, dkey, epoch: 1n, iods: IODS, values: [Buffer.from('k')] })));
+    await overwriteManyKeys();
     const rests: number[] = [];
     ownTurns.sleep = (ms) => Promise.resolve(void rests.push(ms));
     [reclaim, isIdle, now] = [mode, false, 1000n + GAP];
