@@ -1,7 +1,7 @@
 import { clientMessages } from '@daos/cart';
 import { ObjectType, isDaosError, type Recx } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
-import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, itLong, seedsOf } from '@daos/gurt/testing';
 
 import { daosInit, type ArrayObject, type Container, type Daos } from '../src/index.js';
 import { StandaloneSystem } from './harness/standalone_system.js';
@@ -64,8 +64,8 @@ describe('Array', () => {
     expect(await der((await byteArray()).seek('data', -1n))).toBe('INVAL');
   });
 
-  it('clears, punches and grows as a buffer does, within a chunk and over hundreds', async () => {
-    await forSeeds(seedsOf('api_array', byTier({ quick: 1, long: 2 })), async (seed) => {
+  itLong('clears, punches and grows as a buffer does, within a chunk and over hundreds', async () => {
+    await forSeeds(seedsOf('api_array', 2), async (seed) => {
       const random = seededRandom(seed);
       const array = await byteArray(4);
       // 0: a hole; 1: a stored zero
@@ -238,7 +238,7 @@ describe('Array', () => {
     await writer;
   });
 
-  it('a reader of an array that is destroyed sees all of it or nothing, never zeros in place of a chunk', async () => {
+  itLong('a reader of an array that is destroyed sees all of it or nothing, never zeros in place of a chunk', async () => {
     const content = Buffer.alloc(256, 'x');
     const seen = new Set<string>();
     for (let round = 0; round < 20; round++) {

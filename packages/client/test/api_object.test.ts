@@ -1,4 +1,5 @@
 import { Cond, ObjectType, QueryFlag, isDaosError, type Recx } from '@daos/common';
+import { itLong } from '@daos/gurt/testing';
 
 import {
   daosInit,
@@ -399,7 +400,7 @@ describe('object API', () => {
     });
   });
 
-  it('operations go on after the engine was restarted, and what was acknowledged is there', async () => {
+  itLong('operations go on after the engine was restarted, and what was acknowledged is there', async () => {
     const obj = await newObject();
     await putText(obj, 'before', 'a', 'kept');
     await system.stopEngine();

@@ -1,5 +1,6 @@
 import { Cond, DaosError, ObjectType, QueryFlag, isDaosError } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
+import { itLong } from '@daos/gurt/testing';
 
 import {
   daosInit,
@@ -211,29 +212,33 @@ describe('Transactions', () => {
     expect(await reader.runTx((tx) => numberOf(seen, 'a', tx))).toBe(7);
   });
 
-  it('of many clients move counters without losing one', async () => {
-    const kv = await cont.kvCreate({ class: 'SX' });
-    const names = ['a', 'b', 'c'];
-    const clients = await Promise.all(Array.from({ length: CLIENTS }, () => openAsNewClient()));
-    await Promise.all(
-      clients.map(async (client, c) => {
-        const own = client.kvOpen(kv.oid);
-        for (let i = 0; i < MOVES; i++) {
-          const [from, to] = [names[(c + i) % 3] as string, names[(c + i + 1 + (i % 2)) % 3] as string];
-          await client.runTx(async (tx) => {
-            const [less, more] = [await numberOf(own, from, tx), await numberOf(own, to, tx)];
-            await own.put(from, Buffer.from(String(less - 1)), { tx });
-            await own.put(to, Buffer.from(String(more + 1)), { tx });
-            const count = await numberOf(own, 'moves', tx);
-            await own.put('moves', Buffer.from(String(count + 1)), { tx });
-          });
-        }
-      }),
-    );
-    const sums = await Promise.all(names.map((name) => numberOf(kv, name)));
-    expect(sums.reduce((a, b) => a + b)).toBe(0);
-    expect(await numberOf(kv, 'moves')).toBe(CLIENTS * MOVES);
-  }, 180_000);
+  itLong(
+    'of many clients move counters without losing one',
+    async () => {
+      const kv = await cont.kvCreate({ class: 'SX' });
+      const names = ['a', 'b', 'c'];
+      const clients = await Promise.all(Array.from({ length: CLIENTS }, () => openAsNewClient()));
+      await Promise.all(
+        clients.map(async (client, c) => {
+          const own = client.kvOpen(kv.oid);
+          for (let i = 0; i < MOVES; i++) {
+            const [from, to] = [names[(c + i) % 3] as string, names[(c + i + 1 + (i % 2)) % 3] as string];
+            await client.runTx(async (tx) => {
+              const [less, more] = [await numberOf(own, from, tx), await numberOf(own, to, tx)];
+              await own.put(from, Buffer.from(String(less - 1)), { tx });
+              await own.put(to, Buffer.from(String(more + 1)), { tx });
+              const count = await numberOf(own, 'moves', tx);
+              await own.put('moves', Buffer.from(String(count + 1)), { tx });
+            });
+          }
+        }),
+      );
+      const sums = await Promise.all(names.map((name) => numberOf(kv, name)));
+      expect(sums.reduce((a, b) => a + b)).toBe(0);
+      expect(await numberOf(kv, 'moves')).toBe(CLIENTS * MOVES);
+    },
+    180_000,
+  );
 
   it('are serializable: some order explains all that was read and written', async () => {
     const kv = await cont.kvCreate({ class: 'SX' });
@@ -266,7 +271,7 @@ describe('Transactions', () => {
     expect(findAnomaly(history, final)).toBeUndefined();
   }, 180_000);
 
-  it('go on after the engine was restarted', async () => {
+  itLong('go on after the engine was restarted', async () => {
     const kv = await cont.kvCreate();
     await kv.put('n', Buffer.from('1'));
     const result = await cont.runTx(async (tx) => {

@@ -1,3 +1,5 @@
+import { itLong } from '@daos/gurt/testing';
+
 import { dfsMount, type Dfs, type DfsDirectory, type NewEntry } from '../src/index.js';
 import { REMOVED_AT_ONCE_MAX } from '../src/names/remove.js';
 import type { FakeContainer } from './fake_container.js';
@@ -79,7 +81,7 @@ describe('removing a tree that is too large for one commit', () => {
     expect([await treeOf(dfs), container.liveObjects()]).toEqual([{}, 1]);
   });
 
-  it('spares a subtree of several batches that another client moves out meanwhile', async () => {
+  itLong('spares a subtree of several batches that another client moves out meanwhile', async () => {
     const other = await dfsMount(container);
     await dfs.mkdir('/outer');
     await dfs.rename('/top', '/outer/top');
@@ -93,7 +95,7 @@ describe('removing a tree that is too large for one commit', () => {
     expect(container.liveObjects()).toBe(objects - 1);
   });
 
-  it('spares what another client moves out meanwhile, and leaks nothing that it adds', async () => {
+  itLong('spares what another client moves out meanwhile, and leaks nothing that it adds', async () => {
     const other = await dfsMount(container);
     container.pause = async () => {
       if (container.calls.at(-1) !== 'commit') return;

@@ -1,4 +1,4 @@
-// Run by full_disk.test.ts where the temporary folder is a small file system of its own. Prints what became of the writes.
+// Run by full_disk.long.test.ts where the temporary folder is a small file system of its own. Prints what became of the writes.
 import { appendFileSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';

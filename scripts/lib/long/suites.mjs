@@ -36,7 +36,7 @@ export const RULES = {
   },
   failures: { prefixes: ['tests/failures/', 'container/'] },
   mount: { prefixes: ['tests/files/mount', 'tests/files/coreutils'] },
-  simulation: { prefixes: ['tests/simulation/', 'cart/sim/', 'dfs/sim/', 'engine/sim/', 'object/', 'pool/sim/', 'rebuild/sim/'] },
+  simulation: { prefixes: ['tests/simulation/', 'cart/sim/', 'dfs/sim/', 'engine/sim/', 'object/lease/', 'pool/sim/', 'rebuild/sim/'] },
   packaging: {
     prefixes: ['tests/deploy', 'tests/download', 'tests/git_install', 'tests/library', 'tests/node_versions', 'tests/release'],
     artifacts: ['node-packages', 'client-package', 'local-package'],
@@ -51,7 +51,7 @@ export const RULES = {
       'pool/full_disk',
     ],
   },
-  hardware: { prefixes: ['tests/hardware/'] },
+  hardware: { prefixes: ['tests/hardware/', 'bio/kdev/'] },
   thrash: { prefixes: ['tests/thrash/'] },
   upgrade: { prefixes: ['tests/upgrade'] },
   history: { prefixes: ['tests/history/'] },
@@ -60,21 +60,21 @@ export const RULES = {
   manual: { prefixes: ['tests/docs/', 'tests/bad_input', 'tests/diagnostics'] },
   rebuild: { prefixes: ['rebuild/'] },
   kubernetes: { prefixes: ['tests/kubernetes/'], artifacts: ['packages'] },
-  files: { prefixes: ['tests/files/', 'dfs/'] },
+  files: { prefixes: ['tests/files/', 'dfs/'], artifacts: ['sdk'] },
   bindings: { prefixes: ['tests/bindings/'], artifacts: ['packages', 'sanitized-sdk'] },
   local: { prefixes: ['tests/local/'], artifacts: ['node-packages'] },
   s3: { prefixes: ['tests/s3/'] },
-  storage: { prefixes: ['vos/', 'rdb/'] },
-  engine: { prefixes: ['engine/', 'cart/', 'tests/secure_fabric'] },
-  management: { prefixes: ['server/', 'mgmt/', 'pool/'] },
-  client: { prefixes: ['client/', 'tests/transactions', 'tests/aggregation'] },
+  storage: { prefixes: ['vos/', 'rdb/', 'ddb/'] },
+  engine: { prefixes: ['engine/', 'cart/', 'security/', 'tests/secure_fabric', 'tests/hostile_bytes'] },
+  management: { prefixes: ['server/', 'agent/', 'mgmt/', 'pool/'] },
+  client: { prefixes: ['client/', 'object/', 'placement/', 'tests/transactions', 'tests/aggregation'] },
   tools: { prefixes: ['tests/tooling/', 'bench/', 'control/'], artifacts: ['sdk'] },
   monitoring: { prefixes: ['tests/monitoring/'] },
 };
 
 const TEST = /(\.long)?\.test\.ts$/;
 /** A file with one of these calls does less in the gate. */
-const TIER_CALL = /\b(byTier|isLongTier)[(<]/;
+const TIER_CALL = /\b(byTier|isLongTier|itLong)[(<]/;
 
 /**
  * Assigns every long test below `root` to one suite, and every test that the gate reduces to a suite that runs it in full. Throws for a

@@ -1,12 +1,12 @@
 import { daosInit, type KvObject } from '@daos/client';
 import { ControlClient, loadControlConfig, systemQuery, systemStart } from '@daos/control';
 import { seededRandom } from '@daos/gurt';
-import { seedsOf, until } from '@daos/gurt/testing';
+import { byTier, seedsOf, until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 
 /** Kill points per run; each kills the engine at a random moment of a running load. */
-const KILL_POINTS = Number(process.env['DAOS_TEST_KILL_POINTS'] ?? 8);
+const KILL_POINTS = Number(process.env['DAOS_TEST_KILL_POINTS'] ?? byTier({ quick: 3, long: 8 }));
 const IN_FLIGHT = 16;
 
 /** Writes numbered values without pause; remembers which were acknowledged. */

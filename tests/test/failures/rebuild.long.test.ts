@@ -18,7 +18,7 @@ import {
   type PoolInfo,
 } from '@daos/control';
 import { seededRandom } from '@daos/gurt';
-import { until } from '@daos/gurt/testing';
+import { itLong, until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 import { ReplicatedLoad } from './replicated_load.js';
@@ -113,38 +113,42 @@ describe(`${RANKS.length} engines`, () => {
     ROUNDS * ROUND_MS,
   );
 
-  it('move data off a rank and to a new one while programs write, stop doing so when told, and go on', async () => {
-    // room for what is written in less than a minute, however long data move
-    const { code } = await temp.dmg(['pool', 'create', 'moves', '--scm-size=256MB', '--nvme-size=512MB', '--ranks=0-2']);
-    expect(code).toBe(0);
-    const pool = await daos.poolConnect('moves');
-    const cont = await opened(pool);
-    const load = await ReplicatedLoad.start(cont, OBJECTS);
-    const share = (await roomOf('moves')) / 3;
-    await expect(poolRebuildStop(admin, 'moves')).rejects.toThrow('DER_NONEXIST');
-    await poolDrain(admin, 'moves', { ranks: [1] });
-    await poolRebuildStop(admin, 'moves');
-    expect((await untilPool('moves', load, ({ rebuild }) => rebuild?.derivedState === 'stopped')).disabledRanks?.toString()).toBe('');
-    await poolRebuildStart(admin, 'moves');
-    await untilPool('moves', load, isWhole([1]));
-    expect(await roomOf('moves')).toBe(2 * share);
-    await poolExtend(admin, 'moves', [3]);
-    await untilPool('moves', load, isWhole([1]));
-    expect(await roomOf('moves')).toBe(3 * share);
-    expect((await poolQuery(admin, 'moves', [])).activeTargets).toBe(3);
-    // by hand, too: what was on it is restored on the new one
-    await poolExclude(admin, 'moves', { ranks: [0] });
-    await untilPool('moves', load, isWhole([0, 1]));
-    // they have kept their copies, and hear of what has changed
-    expect((await temp.dmg(['pool', 'set-prop', 'moves', 'reintegration:incremental'])).code).toBe(0);
-    while ((await poolReintegrate(admin, 'moves', { ranks: [0, 1] })).results.some(({ errored }) => errored));
-    await untilPool('moves', load, isWhole([]));
-    expect(load.writes).toBeGreaterThan(0);
-    expect(await load.stop()).toEqual([]);
-    await pool.close();
-  }, 300_000);
+  itLong(
+    'move data off a rank and to a new one while programs write, stop doing so when told, and go on',
+    async () => {
+      // room for what is written in less than a minute, however long data move
+      const { code } = await temp.dmg(['pool', 'create', 'moves', '--scm-size=256MB', '--nvme-size=512MB', '--ranks=0-2']);
+      expect(code).toBe(0);
+      const pool = await daos.poolConnect('moves');
+      const cont = await opened(pool);
+      const load = await ReplicatedLoad.start(cont, OBJECTS);
+      const share = (await roomOf('moves')) / 3;
+      await expect(poolRebuildStop(admin, 'moves')).rejects.toThrow('DER_NONEXIST');
+      await poolDrain(admin, 'moves', { ranks: [1] });
+      await poolRebuildStop(admin, 'moves');
+      expect((await untilPool('moves', load, ({ rebuild }) => rebuild?.derivedState === 'stopped')).disabledRanks?.toString()).toBe('');
+      await poolRebuildStart(admin, 'moves');
+      await untilPool('moves', load, isWhole([1]));
+      expect(await roomOf('moves')).toBe(2 * share);
+      await poolExtend(admin, 'moves', [3]);
+      await untilPool('moves', load, isWhole([1]));
+      expect(await roomOf('moves')).toBe(3 * share);
+      expect((await poolQuery(admin, 'moves', [])).activeTargets).toBe(3);
+      // by hand, too: what was on it is restored on the new one
+      await poolExclude(admin, 'moves', { ranks: [0] });
+      await untilPool('moves', load, isWhole([0, 1]));
+      // they have kept their copies, and hear of what has changed
+      expect((await temp.dmg(['pool', 'set-prop', 'moves', 'reintegration:incremental'])).code).toBe(0);
+      while ((await poolReintegrate(admin, 'moves', { ranks: [0, 1] })).results.some(({ errored }) => errored));
+      await untilPool('moves', load, isWhole([]));
+      expect(load.writes).toBeGreaterThan(0);
+      expect(await load.stop()).toEqual([]);
+      await pool.close();
+    },
+    300_000,
+  );
 
-  it('restore what several pools had on a rank at the same time, and give up a pool that is destroyed amid that', async () => {
+  itLong('restore what several pools had on a rank at the same time, and give up a pool that is destroyed amid that', async () => {
     const labels = ['kept', 'given_up', 'empty'];
     const loads = new Map<string, ReplicatedLoad>();
     const other = await daosInit({ agentDir: temp.system.agentDir });

@@ -10,7 +10,7 @@ import { daosInit, type Daos } from '@daos/client';
 import { dfsMount, dfsPromises, type Dfs } from '@daos/dfs';
 import { Keyspace, type User } from '@daos/dfs/keyspace';
 import { seededRandom, type Random } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { byTier, seedsOf } from '@daos/gurt/testing';
 import { fileXattr, setFileXattr } from '@daos/native';
 
 import { CSdk } from '../../src/c_sdk.js';
@@ -19,7 +19,7 @@ import { ended, mountAt, mountObstacle } from '../../src/mounts.js';
 import { runDaos } from './daos_in_process.js';
 import { isRoot } from './two_mounts.js';
 
-const STEPS = 500;
+const STEPS = byTier({ quick: 200, long: 500 });
 const ROOT: User = { uid: 0, gid: 0, gids: [0] };
 const USERS: User[] = [
   ROOT,

@@ -38,7 +38,7 @@ async function rebuild(
   }, 500);
 }
 
-/** Without times, which in a snapshot can be earlier once a deletion is aggregated. chains.test.ts compares them. */
+/** Without times, which in a snapshot can be earlier once a deletion is aggregated. chains.long.test.ts compares them. */
 async function contentOf(label: string): Promise<string[]> {
   return (await site.dump(label)).map((line) => (line.startsWith('/') ? line.split(' ').toSpliced(6, 2).join(' ') : line));
 }

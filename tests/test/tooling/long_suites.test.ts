@@ -15,7 +15,14 @@ describe('npm run test:long', () => {
   it('runs every long test, and every test that the gate reduces, in full in exactly one suite', () => {
     const find = ['packages', 'apps', 'bindings', 'tests', '-name', 'node_modules', '-prune', '-o', '-name', '*.long.test.js', '-print'];
     const compiled = execFileSync('find', find, { cwd: WORKSPACE, encoding: 'utf8' }).trim().split('\n');
-    const search = ['-rlE', '--include=*.ts', '--exclude-dir=dist', '--exclude=tier.ts', '(byTier|isLongTier)[(<]', ...find.slice(0, 4)];
+    const search = [
+      '-rlE',
+      '--include=*.ts',
+      '--exclude-dir=dist',
+      '--exclude=tier.ts',
+      '(byTier|isLongTier|itLong)[(<]',
+      ...find.slice(0, 4),
+    ];
     const reduced = execFileSync('grep', search, { cwd: WORKSPACE, encoding: 'utf8' })
       .trim()
       .split('\n')

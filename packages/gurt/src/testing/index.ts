@@ -6,5 +6,5 @@ export { forSeeds, seedsOf, type SeedsOptions } from './seeds.js';
 export { auditSettings, schemaKeys, type SettingsAudit } from './settings_audit.js';
 export { SmallDisk, whyNoDisk, type SmallFileSystem } from './small_disk.js';
 export { spoilDurableWrites } from './spoiled_file.js';
-export { byTier, isLongTier } from './tier.js';
+export { byTier, isLongTier, itLong } from './tier.js';
 export { until } from './until.js';

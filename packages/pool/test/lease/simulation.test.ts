@@ -1,5 +1,5 @@
 import { seededRandom } from '@daos/gurt';
-import { byTier } from '@daos/gurt/testing';
+import { byTier, itLong } from '@daos/gurt/testing';
 import { Simulation, generateFaults, runSeeds, seedsTimeoutMs, type Scenario } from '@daos/simulation';
 
 import { GRANT_MS } from '../../src/ds/lease/terms.js';
@@ -85,7 +85,7 @@ describe('leases, simulated', () => {
     expect(rank.mayServe(0)).toBe(true);
   });
 
-  it('cost three messages per engine and second, with 10 engines as with 1,000', async () => {
+  itLong('cost three messages per engine and second, with 10 engines as with 1,000', async () => {
     for (const count of [10, 1000]) {
       const system = systemOf(count);
       await system.simulation.runAsync(2000);

@@ -1,3 +1,4 @@
+import { byTier } from '@daos/gurt/testing';
 import { runSeeds, seedsTimeoutMs } from '@daos/simulation';
 
 import { changingRaftScenario, raftScenario } from './raft_scenario.js';
@@ -9,7 +10,7 @@ describe('RDB on Raft, simulated', () => {
   it(
     'is linearizable, loses nothing and goes on, whatever fails',
     async () => {
-      await runSeeds({ scenario: raftScenario, seeds: 80 });
+      await runSeeds({ scenario: raftScenario, seeds: byTier({ quick: 20, long: 80 }) });
     },
     TIMEOUT_MS,
   );
@@ -17,7 +18,7 @@ describe('RDB on Raft, simulated', () => {
   it(
     'is so too while replicas come and go',
     async () => {
-      await runSeeds({ scenario: changingRaftScenario, seeds: 80 });
+      await runSeeds({ scenario: changingRaftScenario, seeds: byTier({ quick: 20, long: 80 }) });
     },
     TIMEOUT_MS,
   );

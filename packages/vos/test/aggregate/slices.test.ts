@@ -1,6 +1,7 @@
 import { rm } from 'node:fs/promises';
 
 import { ChecksumType, iodChecksums, type Epoch } from '@daos/common';
+import { itLong } from '@daos/gurt/testing';
 
 import { Aggregation } from '../../src/aggregate/aggregation.js';
 import { AggregateFlag } from '../../src/index.js';
@@ -152,7 +153,7 @@ function clockOfAccesses(accessMs: number): () => number {
 }
 
 describe('a large container', () => {
-  it('is aggregated in slices of some milliseconds while others write', async () => {
+  itLong('is aggregated in slices of some milliseconds while others write', async () => {
     await create({ scmBytes: 256 * MIB, nvmeBytes: 256 * MIB });
     let epoch = 0n;
     for (let i = 0; i < 15; i++) {

@@ -1,13 +1,13 @@
 import { uuidFromBytes, type Epoch } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { AggregateFlag, DtxHandle, type DtxId, type VosContainer } from '../../src/index.js';
 import { HASHED, TestPool, array, bytes, single, unitOid } from '../fixture.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 import { Rig } from './rig.js';
 
-const SEEDS = seedsOf('aggregate/twins', 6, VOS_VARIABLES);
+const SEEDS = seedsOf('aggregate/twins', byTier({ quick: 2, long: 6 }), VOS_VARIABLES);
 const STEPS = 60;
 const OPEN_MAX = 4;
 const INDEX_MAX = 240;

@@ -1,4 +1,5 @@
 import { Cond, EPOCH_MAX, isDaosError } from '@daos/common';
+import { itLong } from '@daos/gurt/testing';
 
 import { AggregateFlag, type VosContainer } from '../../src/index.js';
 import { HASHED, TestPool, bytes, single, unitOid } from '../fixture.js';
@@ -75,7 +76,7 @@ describe('conditional operations in transactions', () => {
     await expect(object.update(10n, [single(A, 1), single(A, 1)], [bytes('x'), bytes('y')], solo(10n))).rejects.toThrow('DER_NO_PERM');
   });
 
-  it(`of ${MANY_OBJECTS} objects, later ones at older epochs, do not disturb each other`, async () => {
+  itLong(`of ${MANY_OBJECTS} objects, later ones at older epochs, do not disturb each other`, async () => {
     const akey = bytes('akey2');
     const outcomes = new Map<string, number>();
     const count = (outcome: string): void => void outcomes.set(outcome, (outcomes.get(outcome) ?? 0) + 1);

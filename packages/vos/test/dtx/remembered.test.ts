@@ -2,6 +2,7 @@ import { mkdtemp, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { EPOCH_MAX, uuidGenerate } from '@daos/common';
+import { itLong } from '@daos/gurt/testing';
 
 import { vosPoolCreate, vosPoolOpen, type DtxId, type VosContainer, type VosPool } from '../../src/index.js';
 import { MIB, testRoot } from '../fixture.js';
@@ -77,7 +78,7 @@ describe('a modification of one target that is sent again', () => {
     expect(container.query()).toMatchObject({ dtxCommitted: 1, dtxNewestForgotten: 30n });
   });
 
-  it('costs the same to forget, however many were forgotten before', async () => {
+  itLong('costs the same to forget, however many were forgotten before', async () => {
     const WRITES = 600;
     let epoch = 10n;
     const writeSome = async (): Promise<void> => {

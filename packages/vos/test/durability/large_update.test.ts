@@ -2,7 +2,7 @@ import { BioFile, type WriteRun } from '@daos/bio';
 import { FaultyIo, MemoryIo } from '@daos/bio/testing';
 import { Cond } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
-import { until } from '@daos/gurt/testing';
+import { itLong, until } from '@daos/gurt/testing';
 
 import { DtxHandle, type VosIntake, type VosUpdate } from '../../src/index.js';
 import { NODE_LOG_FILES, type LogFiles } from '../../src/umem/log/log_files.js';
@@ -194,7 +194,7 @@ describe('an update that is still being received', () => {
     expect(await stored(rejected.update)).toBe('nothing');
   });
 
-  it('counts its blocks once in a pool that has space for it once', async () => {
+  itLong('counts its blocks once in a pool that has space for it once', async () => {
     const { update, receive } = arriving(17 * MIB);
     expect(container().intake?.(updateOf(VALUE))).toBeUndefined();
     receive(17 * MIB);

@@ -1,6 +1,6 @@
 import { uuidGenerate, type Uuid } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
-import { byTier, seedsOf } from '@daos/gurt/testing';
+import { byTier, itLong, seedsOf } from '@daos/gurt/testing';
 
 import { stateOf } from '../../src/container.js';
 import { IncarnationLog } from '../../src/ilog/incarnation_log.js';
@@ -43,7 +43,7 @@ describe('a key that is created and punched repeatedly', () => {
 
   afterEach(() => test.destroy());
 
-  it('logs no more for its 2,000th cycle than for its 100th', async () => {
+  itLong('logs no more for its 2,000th cycle than for its 100th', async () => {
     const bytesOf = async (first: number) => {
       const before = loggedBytes;
       await cycles(first, first + 95);

@@ -3,7 +3,7 @@ import { join } from 'node:path';
 
 import { Cond, isDaosError, type Uuid } from '@daos/common';
 import { configureLogging } from '@daos/gurt';
-import { until } from '@daos/gurt/testing';
+import { byTier, until } from '@daos/gurt/testing';
 import { jest } from '@jest/globals';
 
 import {
@@ -167,26 +167,29 @@ describe.each([
     ['stopped', false],
     ['running', true],
   ])('one flipped bit in the index of a %s shard', (_, isOpen) => {
-    it.each(['CONTAINER', 'OBJECT', 'DKEY', 'AKEY', 'VALUE', 'LIVE', 'TIME'] as const)('in a %s row', async (space) => {
-      const candidates = rowsOf(Space[space]);
-      // the key space, the parent, the end of the key in both directions, and the value
-      const places = ({ key }: UmemEntry, length: number) => [
-        [0, 1],
-        [6, 0x80],
-        [key.length - 1, key.at(-1)! & -key.at(-1)! || 1],
-        [key.length - 2, 0x80],
-        [length - 5, 4],
-      ];
-      for (let i = 0; i < 5; i++) {
-        await restore();
-        const row = candidates[Math.floor(((i + (isOpen ? 0.9 : 0)) * candidates.length) / 5)]!;
-        const stored = storedForm(row);
-        const [at, mask] = places(row, stored.length)[i]!;
-        if (isOpen) await test.open().then(verify);
-        flip(stored, row.value.length === 4 && i === 4 ? stored.length - 1 : at!, mask!);
-        await expectDetectedAndRepaired(isOpen);
-      }
-    });
+    it.each(byTier({ quick: ['DKEY'], long: ['CONTAINER', 'OBJECT', 'DKEY', 'AKEY', 'VALUE', 'LIVE', 'TIME'] } as const))(
+      'in a %s row',
+      async (space) => {
+        const candidates = rowsOf(Space[space]);
+        // the key space, the parent, the end of the key in both directions, and the value
+        const places = ({ key }: UmemEntry, length: number) => [
+          [0, 1],
+          [6, 0x80],
+          [key.length - 1, key.at(-1)! & -key.at(-1)! || 1],
+          [key.length - 2, 0x80],
+          [length - 5, 4],
+        ];
+        for (let i = 0; i < 5; i++) {
+          await restore();
+          const row = candidates[Math.floor(((i + (isOpen ? 0.9 : 0)) * candidates.length) / 5)]!;
+          const stored = storedForm(row);
+          const [at, mask] = places(row, stored.length)[i]!;
+          if (isOpen) await test.open().then(verify);
+          flip(stored, row.value.length === 4 && i === 4 ? stored.length - 1 : at!, mask!);
+          await expectDetectedAndRepaired(isOpen);
+        }
+      },
+    );
   });
 
   describe('a corrupt index', () => {

@@ -2,17 +2,19 @@ import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { fileURLToPath } from 'node:url';
 
+import { byTier } from '@daos/gurt/testing';
+
 import { newCoverage, type Coverage } from './crash_program.js';
 import { PROGRAMS, sharedSeedsOf } from './settings.js';
 
 const SOAK = fileURLToPath(new URL('./soak.js', import.meta.url));
 const PROGRAM_MS = 5_000;
 /** Each runs without and with I/O errors. */
-const seeds = sharedSeedsOf('metamorphic/crash', PROGRAMS / 2);
+const seeds = sharedSeedsOf('metamorphic/crash', byTier({ quick: 25, long: PROGRAMS / 2 }));
 const programs = seeds.length;
 const timeoutMs = 180_000 + programs * PROGRAM_MS;
 /** So many of them run once more, about arrays with a long past. */
-const PAST_PROGRAMS_MAX = 20;
+const PAST_PROGRAMS_MAX = byTier({ quick: 3, long: 20 });
 /** A run with fewer programs need not come across everything. */
 const PROGRAMS_TELLING = 200;
 

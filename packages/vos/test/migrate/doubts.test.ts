@@ -1,5 +1,5 @@
 import { seededRandom } from '@daos/gurt';
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { activeDecode } from '../../src/dtx/active_blob.js';
 import { DTX_WIDE } from '../../src/dtx/handle.js';
@@ -89,7 +89,7 @@ describe('a transaction in doubt', () => {
 
   it('leaves equal replicas whatever it has written and however it ends, also if it is copied twice', async () => {
     let decided = 0;
-    await forSeeds(seedsOf('migrate/doubts', 30, VOS_VARIABLES), async (seed) => {
+    await forSeeds(seedsOf('migrate/doubts', byTier({ quick: 6, long: 30 }), VOS_VARIABLES), async (seed) => {
       const random = seededRandom(seed);
       const copies = new Copies(await Rig.in(test), await Rig.in(test), random);
       const [from, to] = [copies.old.container, copies.young.container];

@@ -1,5 +1,5 @@
 import { seededRandom } from '@daos/gurt';
-import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
+import { forSeeds, itLong, seedsOf } from '@daos/gurt/testing';
 
 import { vosHistoryRows, vosShardCopy, vosShardDigests, vosShardExport, type VosShardCopy } from '../../src/index.js';
 import { Rig } from '../aggregate/rig.js';
@@ -7,7 +7,7 @@ import { HASHED, TestPool, array, bytes, single, unitOid } from '../fixture.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 import { Copies } from './copies.js';
 
-const SEEDS = seedsOf('migrate/returns', byTier({ quick: 2, long: 12 }), VOS_VARIABLES);
+const SEEDS = seedsOf('migrate/returns', 12, VOS_VARIABLES);
 const STEPS_MAX = 30;
 
 async function leaveAndReturn(test: TestPool, seed: number): Promise<void> {
@@ -40,7 +40,7 @@ describe('a copy that was away for a while', () => {
   });
   afterAll(() => test.destroy());
 
-  it(
+  itLong(
     `is at last like the other one at all epochs, ${SEEDS.length} times`,
     () => forSeeds(SEEDS, (seed) => leaveAndReturn(test, seed)),
     180_000 + SEEDS.length * 1000,

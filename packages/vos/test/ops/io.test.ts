@@ -1,4 +1,5 @@
 import { ChecksumType, Cond, EPOCH_MAX, IodType, iodChecksums, type KeyFlavour } from '@daos/common';
+import { itLong } from '@daos/gurt/testing';
 
 import type { IodChecksums, KeyFlavours, VosContainer } from '../../src/index.js';
 import { HASHED, MIB, NEWEST, TestObject, TestPool, array, bytes, number64, single, unitOid } from '../fixture.js';
@@ -112,7 +113,7 @@ describe('input and output', () => {
   const d = bytes('d');
   const a = bytes('a');
 
-  it(`of ${MANY_DKEYS} dkeys, written in batches, gives each its value`, async () => {
+  itLong(`of ${MANY_DKEYS} dkeys, written in batches, gives each its value`, async () => {
     const object = new TestObject(container);
     for (let from = 0; from < MANY_DKEYS; from += BATCH) {
       await Promise.all(numbers(from, BATCH).map((i) => object.updateSingle(BigInt(i + 1), bytes(`dkey-${i}`), a, `value ${i}`)));
@@ -125,7 +126,7 @@ describe('input and output', () => {
     expect(wrong).toEqual([]);
   });
 
-  it(`of one record, overwritten ${MANY_OVERWRITES} times, gives each version at its epoch`, async () => {
+  itLong(`of one record, overwritten ${MANY_OVERWRITES} times, gives each version at its epoch`, async () => {
     const object = new TestObject(container);
     const textOf = (i: number): string => String(i).padStart(8, '0');
     for (let from = 0; from < MANY_OVERWRITES; from += BATCH) {

@@ -1,6 +1,6 @@
 import { Cond, EPOCH_MAX, QueryFlag, type Recx } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { itLong, seedsOf } from '@daos/gurt/testing';
 
 import type { ContainerHandle } from '../../src/container.js';
 import { VosIterFlag, VosIterType, vosIterate, type VosContainer, type VosIterEntry } from '../../src/index.js';
@@ -292,7 +292,7 @@ describe('conditions', () => {
     ).rejects.toMatchObject({ der: 'NONEXIST' });
   });
 
-  it(`of ${MANY_OBJECTS} objects, later ones at older epochs, do not touch each other`, async () => {
+  itLong(`of ${MANY_OBJECTS} objects, later ones at older epochs, do not touch each other`, async () => {
     const missing = expect.objectContaining({ der: 'NONEXIST' }) as unknown;
     const refused: unknown[] = [];
     let pending: Promise<unknown>[] = [];

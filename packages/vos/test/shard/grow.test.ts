@@ -2,6 +2,7 @@ import { readFile, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { BioFile } from '@daos/bio';
+import { itLong } from '@daos/gurt/testing';
 
 import { VosFlag } from '../../src/index.js';
 import { superblockRead, superblockWrite } from '../../src/shard/superblock.js';
@@ -53,7 +54,7 @@ describe('a shard that grows', () => {
     await expectIntact();
   });
 
-  it('takes more small values', async () => {
+  itLong('takes more small values', async () => {
     const before = await fill(4000);
     await test.pool.grow(LARGE);
     expect(await fill(4000)).toBeGreaterThan(before / 2);
@@ -99,7 +100,7 @@ describe('a shard that grows', () => {
     await expectIntact();
   });
 
-  it('lends rebuilds space in the index too', async () => {
+  itLong('lends rebuilds space in the index too', async () => {
     await fill(4000, VosFlag.REBUILD);
     await test.pool.overdraw('scm');
     expect(await fill(4000, VosFlag.REBUILD)).toBeGreaterThan(20);

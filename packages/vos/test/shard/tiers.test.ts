@@ -1,4 +1,5 @@
 import { seededRandom } from '@daos/gurt';
+import { itLong } from '@daos/gurt/testing';
 
 import { VosFlag, type VosContainer } from '../../src/index.js';
 import { MIB, NEWEST, TestObject, TestPool, array, bytes, unitOid } from '../fixture.js';
@@ -29,7 +30,7 @@ async function fill(valueBytes: number, first = 1): Promise<{ count: number; ref
 }
 
 describe('with tier_split:shared', () => {
-  it('small values fill the whole shard, which reports its size unchanged, also after a restart', async () => {
+  itLong('small values fill the whole shard, which reports its size unchanged, also after a restart', async () => {
     await test.pool.shareTiers(true);
     await test.reopen();
     container = test.pool.containerOpen(container.uuid);
@@ -49,7 +50,7 @@ describe('with tier_split:shared', () => {
     expect(test.pool.query()).toMatchObject({ scm: { totalBytes: SIZES.scmBytes }, nvme: { totalBytes: SIZES.nvmeBytes } });
   });
 
-  it('a rebuild overdraws a full index by more than its own size, and deleting stays possible', async () => {
+  itLong('a rebuild overdraws a full index by more than its own size, and deleting stays possible', async () => {
     await test.pool.shareTiers(true);
     await fill(1000);
     while (await test.pool.overdraw('scm'));

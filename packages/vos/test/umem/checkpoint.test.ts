@@ -1,4 +1,4 @@
-import { FAKE_TIMEOUTS, until } from '@daos/gurt/testing';
+import { FAKE_TIMEOUTS, itLong, until } from '@daos/gurt/testing';
 import { jest } from '@jest/globals';
 
 import { recordBytes } from '../../src/umem/log/log_record.js';
@@ -177,7 +177,7 @@ describe('a log of the largest size', () => {
     expect(test.get('key 499')).toBe(value);
   });
 
-  it('has every key in its newest state, when that takes several transactions', async () => {
+  itLong('has every key in its newest state, when that takes several transactions', async () => {
     test = await TestUmem.create({
       logBytesMax: 12 * MIB,
       checkpointEntries: Infinity,

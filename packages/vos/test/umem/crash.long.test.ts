@@ -1,8 +1,8 @@
-import { forSeeds, seedsOf } from '@daos/gurt/testing';
+import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
 import { newCoverage, runCrashProgram } from './crash_program.js';
 
-const SEEDS = seedsOf('umem/crash', 300, { alias: { seed: 'UMEM_SEED', seeds: 'UMEM_PROGRAMS' } });
+const SEEDS = seedsOf('umem/crash', byTier({ quick: 100, long: 300 }), { alias: { seed: 'UMEM_SEED', seeds: 'UMEM_PROGRAMS' } });
 const PROGRAMS = SEEDS.length;
 const TIMEOUT_MS = 180_000 + PROGRAMS * 1000;
 

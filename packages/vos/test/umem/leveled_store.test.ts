@@ -1,5 +1,5 @@
 import { seededRandom } from '@daos/gurt';
-import { byTier, seedsOf } from '@daos/gurt/testing';
+import { byTier, itLong, seedsOf } from '@daos/gurt/testing';
 
 import { IndexKey } from '../../src/layout/index_key.js';
 import { Space } from '../../src/layout/spaces.js';
@@ -60,7 +60,7 @@ describe('an index with levels', () => {
     },
   );
 
-  it('modifies about as many pages per new key with 16,384 keys as with 2,048, unlike one without levels', async () => {
+  itLong('modifies about as many pages per new key with 16,384 keys as with 2,048, unlike one without levels', async () => {
     const [CHECKPOINT_KEYS, PAGE_ROWS] = [64, 32];
     const pagesPerKey = async (keys: number, levelRowsMin: number): Promise<number> => {
       const below = new MemoryStore();

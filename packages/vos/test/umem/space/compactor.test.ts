@@ -3,7 +3,7 @@ import { dirname } from 'node:path';
 import { setImmediate as nextTurn } from 'node:timers/promises';
 
 import { seededRandom } from '@daos/gurt';
-import { until } from '@daos/gurt/testing';
+import { itLong, until } from '@daos/gurt/testing';
 import { GrowthReserve } from '@daos/native';
 
 import { TestUmem, keyOf } from '../umem_fixture.js';
@@ -87,7 +87,7 @@ describe('an index with mostly free pages', () => {
     expect(readdirSync(dirname(test.paths.index)).sort()).toEqual(['index', 'index-lock']);
   });
 
-  it('gets its reserve behind the end of the new file', async () => {
+  itLong('gets its reserve behind the end of the new file', async () => {
     const before = await reopenSparse(() => ({ reserve: new GrowthReserve(test.paths.index, MIB) }));
     await until(() => index().ino !== before.ino, 1);
     await test.umem.close();
@@ -105,7 +105,7 @@ describe('an index with mostly free pages', () => {
     expectModel();
   });
 
-  it('is closed during the copy, and removes the copy, as the next open does after a crash', async () => {
+  itLong('is closed during the copy, and removes the copy, as the next open does after a crash', async () => {
     const before = await reopenSparse();
     await untilCopying();
     await test.umem.close();
@@ -116,7 +116,7 @@ describe('an index with mostly free pages', () => {
     expectModel();
   });
 
-  it('shrinks each time that it was filled, with checkpoints at random times', async () => {
+  itLong('shrinks each time that it was filled, with checkpoints at random times', async () => {
     test = await TestUmem.create({ ...OPTIONS, compaction: EAGER });
     const random = seededRandom(1);
     for (let round = 0; round < 3; round++) {

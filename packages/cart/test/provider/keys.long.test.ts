@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { isConnectionRefused } from '@daos/common';
 import { LIBFABRIC_PROVIDERS } from '@daos/common/internal';
 import { seededRandom } from '@daos/gurt';
-import { byTier, seedsOf, until } from '@daos/gurt/testing';
+import { seedsOf, until } from '@daos/gurt/testing';
 import { libfabric, type FabricEndpoint, type FabricListener } from '@daos/native/internal';
 
 import { cartClient, uriOf, type CartContext } from '../../src/index.js';
@@ -146,17 +146,14 @@ describeFabric('the key of a request', () => {
     expect([await outcome, await end.read(key)]).toEqual(['HG', 'refused']);
   });
 
-  it.each(seedsOf('provider/keys', byTier({ quick: 1, long: 8 })))(
-    'ends with its connection after malformed messages: seed %d',
-    async (seed) => {
-      const random = seededRandom(seed);
-      const { end, outcome, pull } = await request();
-      await pull();
-      const noise = Uint8Array.from({ length: 64 + random.below(200) }, () => random.below(256));
-      await end.send(noise, random.below(2 ** random.below(8)), random.below(2 ** random.below(32)));
-      expect(await outcome).toBe('HG');
-    },
-  );
+  it.each(seedsOf('provider/keys', 8))('ends with its connection after malformed messages: seed %d', async (seed) => {
+    const random = seededRandom(seed);
+    const { end, outcome, pull } = await request();
+    await pull();
+    const noise = Uint8Array.from({ length: 64 + random.below(200) }, () => random.below(256));
+    await end.send(noise, random.below(2 ** random.below(8)), random.below(2 ** random.below(32)));
+    expect(await outcome).toBe('HG');
+  });
 });
 
 describeFabric('a provider of libfabric', () => {
