@@ -9,8 +9,8 @@ import { configureLogging, getLogger } from '@daos/gurt';
 import { requireWritable, resolvePlace, type PathUse, type Place } from './place.js';
 
 /**
- * How long a pool may take to answer. It covers the slowest failover: a leader that can send but not receive resigns after 14 s, the
- * election follows within 14 s, and the client's next attempt within 3 s.
+ * How long a pool may take to answer. It covers the slowest failover: a leader that can send but not receive resigns after 14 s. If
+ * its handover is lost, the election follows within 14 s, and the client's next attempt within 3 s.
  */
 export const CONNECT_TIMEOUT_MS = 35_000;
 /** What the library may take to report its own timeout. */

@@ -115,7 +115,8 @@ export class Raft {
   tick(nowMs: number): void {
     if (this.leadership) {
       this.leadership.endTransfer(nowMs);
-      if (this.leadership.isLost(nowMs)) this.follow(this.hard.term, undefined, nowMs);
+      // The followers may still hear this leader, and would then begin to wait for an election only now.
+      if (this.leadership.isLost(nowMs)) this.resign(this.hard.term, nowMs);
     } else if (this.canCampaign && nowMs >= this.electionMs) {
       this.preCampaign(nowMs);
     }

@@ -300,6 +300,14 @@ describe('Raft, section by section (Ongaro and Ousterhout, 2014)', () => {
       expect(leader.raft.role).toBe('follower');
     });
 
+    it('a leader that receives nothing hands over as it steps down, because its heartbeats may have kept the others from an election', () => {
+      const leader = new Replica();
+      leader.wins();
+      leader.hears(has('b', 1, 1, leader.nowMs));
+      leader.nowMs += electionTimeoutMs + RAFT_PARAMS.leaseGraceMs;
+      expect(leader.after((raft) => raft.tick(leader.nowMs))).toMatchObject([{ kind: 'timeoutNow', to: 'b' }]);
+    });
+
     it('a follower refuses what only a leader may do', () => {
       const propose = () => new Replica().raft.propose(0, Buffer.of(1));
       expect(propose).toThrow(expect.objectContaining({ der: 'NOTLEADER' }));
