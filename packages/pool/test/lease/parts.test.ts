@@ -90,6 +90,13 @@ describe('exclusions', () => {
     ]);
   });
 
+  it('blame a rank that receives nothing, not the first peer that it has missed', () => {
+    const missing = (rank: number, seconds: number) => ({ unreachable: [{ rank, tag: 0, seconds }] });
+    const reports = reportsOf(missing(1, 5), missing(2, 8), {});
+    expect(plan({ reports, links: links([1, 2]) })).toEqual(['1 none']);
+    expect(plan({ reports })).toEqual([]);
+  });
+
   it('blame a stalled rank, not those that cannot reach it', () => {
     expect(plan({ reports: reportsOf({}, { stalled: 'target 0' }, {}), links: links([1, 2]) })).toEqual(['1 unreplicated']);
   });

@@ -40,8 +40,14 @@ export function planExclusions({ leader, delayMs, silences, reports, links }: Fa
   }
   const isFailed = (rank: number): boolean => exclusions.some((exclusion) => exclusion.rank === rank);
   const cutOff = overdue.filter(({ cause }) => cause === 'cutOff').map(({ rank }) => ({ from: leader, to: rank }));
-  const unexplained = [...links, ...cutOff].filter(({ from, to }) => !isFailed(from) && !isFailed(to));
-  for (const rank of coverLinks(unexplained, leader)) {
+  const isUnexplained = ({ from, to }: BrokenLink): boolean => !isFailed(from) && !isFailed(to);
+  const lasting = [...links, ...cutOff].filter(isUnexplained);
+  // The links of one rank break together, but are noticed one by one. The recent ones show which end of a lasting one is at fault.
+  const recent = [...reports]
+    .flatMap(([from, { unreachable }]) => unreachable.map(({ rank: to }) => ({ from, to })))
+    .filter((link) => reports.has(link.to) && isUnexplained(link) && !lasting.some(({ from, to }) => from === link.from && to === link.to));
+  for (const rank of coverLinks([...lasting, ...recent], leader)) {
+    if (!lasting.some(({ from, to }) => from === rank || to === rank)) continue;
     exclusions.push({ rank, reason: 'a network link to it is broken', sacrifices: 'none' });
   }
   return exclusions;
