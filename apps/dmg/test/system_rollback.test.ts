@@ -38,8 +38,8 @@ describe('dmg system accept-rollback', () => {
     const accepted: string[] = [];
     const { out } = await dmg(system({ tank: ['unverified', 'rolledBack'] }, accepted), 'system', 'accept-rollback', '--dry-run');
     expect(out.match(/rd_fac.*/g)).toEqual([
-      'rd_fac 0 modified after 1970-01-01T00:00:03.000Z',
-      'rd_fac 1 modified after 1970-01-01T00:00:20.000Z',
+      'rd_fac 0 modified or open for writing after 1970-01-01T00:00:03.000Z',
+      'rd_fac 1 modified or open for writing after 1970-01-01T00:00:20.000Z',
     ]);
     expect(accepted).toEqual([]);
   });

@@ -18,7 +18,7 @@ export const RDB_CAPACITY_MIN = 128 * 1024 * 1024;
 /** A transaction that is not critical needs this much free space. */
 export const RDB_SPACE_RESERVED = 4 * 1024 * 1024;
 /** Most operations of a critical transaction (one that frees space or must get through a full database). */
-export const RDB_CRITICAL_OPS_MAX = 8;
+export const RDB_CRITICAL_OPS_MAX = 9;
 
 /** Size of new databases: DAOS_MD_CAP (MiB) when it is a number of at least 128, else 1 GiB. */
 export function rdbCapacityFromEnv(env: NodeJS.ProcessEnv = process.env): number {

@@ -113,9 +113,7 @@ describe('three servers that are restored from images of different moments', () 
     const output = await (await Runbook.read(() => temp)).follow('Servers were restored from images');
     await started;
     const listed = /Unhealthy containers of pool tank: (.*)/.exec(output)?.[1]?.split(', ') ?? [];
-    expect(listed).toContain('coded');
-    // If its only group is on the two older servers, no image has a trace of the last writes.
-    if (!listed.includes('double')) expect(await versionsIn('double')).toEqual([1]);
+    expect(listed.sort()).toEqual(['coded', 'double']);
     expect(await run('dmg', 'system get-attr image')).toMatch(/image +2/);
     expect([await versionsIn('triple'), await versionsIn('idle')]).toEqual([[2], [0]]);
     for (const label of ['triple', 'idle']) await run('daos', `container check tank ${label}`);

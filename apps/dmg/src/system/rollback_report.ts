@@ -46,7 +46,8 @@ export function poolText(name: string, found: PoolRollbackResp): string {
   const notes = [
     `Kept: the pool service of rank ${found.serviceRank}, and the newest member of each redundancy group`,
     ...risksOf(found).map(
-      (time, factor) => `May become unhealthy: containers with rd_fac ${factor}${time ? ` modified after ${time}` : ''}`,
+      (time, factor) =>
+        `May become unhealthy: containers with rd_fac ${factor}${time ? ` modified or open for writing after ${time}` : ''}`,
     ),
     ...(found.problem === '' ? [] : [`Problem: ${found.problem}`]),
   ];

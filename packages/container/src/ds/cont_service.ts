@@ -58,6 +58,7 @@ import { missedSnapshot } from './snapshot/schedule_plan.js';
 import { SnapshotScheduler } from './snapshot/scheduler.js';
 import { ToleranceReports, contExceedsTolerance, contTolerance, type ReportedTolerance } from './tolerance.js';
 import { ContUndos } from './undo/cont_undos.js';
+import { noteClosedWriters, writerClosedAt } from './writers.js';
 
 const log = getLogger('cont');
 /** Handles that one transaction removes. */
@@ -265,6 +266,7 @@ export class ContService implements PoolServiceExtension {
       unclean: contIsUnclean(tx, map, uuid) ? uncleanAs(uuid) : undefined,
       missedSnapshot: missedSnapshot(this.scheduler.stateOf(tx, uuid)),
       interruptedAt: interruptedRewrite(tx, uuid),
+      writerClosedAt: writerClosedAt(tx, uuid),
     }));
   }
 
@@ -414,6 +416,7 @@ export class ContService implements PoolServiceExtension {
   }
 
   private removeHandles(tx: RdbTx, handles: readonly StoredHandle[], counted: ReadonlySet<Uuid>): void {
+    noteClosedWriters(tx, handles, this.pool.host.hlc.get());
     const closed = new Map<Uuid, number>();
     for (const { uuid, record } of handles) {
       tx.delete(PATH_CONT_HANDLES, uuidToBytes(uuid));

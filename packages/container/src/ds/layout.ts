@@ -45,6 +45,8 @@ export const ContKey = {
   UNDO_MISSED: rdbStringKey('undo_missed_v1'),
   /** Those of all snapshots: see `holdsOf`. */
   HOLDS: rdbStringKey('holds_v1'),
+  /** See `writerClosedAt`. */
+  WRITER_CLOSED: rdbStringKey('writer_closed_v1'),
   /** HLC value of the last change of `snap_schedule`. */
   SCHEDULE_SET: rdbStringKey('snap_schedule_set'),
 } as const;

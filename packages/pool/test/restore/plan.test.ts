@@ -34,11 +34,13 @@ const surveyOf = (images: RankImage[], map = MAP): Survey => ({ map, images: new
 const momentsOf = (survey: Survey) => planRestore(survey).ranks.map(({ moment }) => moment);
 
 /** The redundancy factors with which a container is torn. */
-function torn(survey: Survey, modifiedSeconds: number, lostObjects = 0): number[] {
+function torn(survey: Survey, modifiedSeconds: number, lostObjects = 0, closed: { writerClosedAt?: bigint } = {}): number[] {
   return [0, 1, 2].filter((tolerance) => {
     const uuid = uuidGenerate();
     const state = { uuid, label: 'c', redundancyFactor: tolerance, redundancyLevel: 1, tolerance, healthyVersion: 1, unclean: undefined };
-    return tornContainers(planRestore(survey), [state], [{ uuid, lastModified: at(modifiedSeconds), lostObjects }]).length > 0;
+    return (
+      tornContainers(planRestore(survey), [{ ...state, ...closed }], [{ uuid, lastModified: at(modifiedSeconds), lostObjects }]).length > 0
+    );
   });
 }
 
@@ -76,6 +78,10 @@ describe('the plan of a restore', () => {
   it('calls a container torn if more ranks lack its last modification than it tolerates', () => {
     expect([50, 150, 250, 301].map((seconds) => torn(staggered, seconds))).toEqual([[], [0], [0, 1], [0, 1]]);
     expect(torn(staggered, 50, 1)).toEqual([0, 1, 2]);
+  });
+
+  it('calls a container torn that had a writer after too many images, although no image has its writes', () => {
+    expect([60, 150, 250].map((seconds) => torn(staggered, 50, 0, { writerClosedAt: at(seconds) }))).toEqual([[], [0], [0, 1]]);
   });
 
   it('does not count on an image from before a rebuild, or of a rank that was being filled', () => {

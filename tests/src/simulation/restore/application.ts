@@ -27,7 +27,7 @@ interface Opened {
   readonly ledger: Ledger;
   readonly container: Container;
   readonly step: (options: OpOptions) => Promise<void>;
-  /** It is not modified from the first image on. */
+  /** It is open only for reading from the first image on. */
   readonly isIdle: boolean;
 }
 
@@ -56,7 +56,9 @@ export class Application {
         const [ledger, container] = [new Ledger(kind), await pool.contOpen(kind.label, { mode: 'rw' })];
         const step = await ledger.writer(container, random);
         for (let i = 0; i < 2 * STEPS; i++) await step({});
-        application.opened.push({ ledger, container, step, isIdle: random.below(4) === 0 });
+        const isIdle = random.below(4) === 0;
+        if (isIdle) await container.close();
+        application.opened.push({ ledger, container: isIdle ? await pool.contOpen(kind.label, { mode: 'ro' }) : container, step, isIdle });
       }
       return application;
     });
@@ -86,10 +88,10 @@ export class Application {
       for (const { ledger, container, isIdle } of this.opened) {
         const { label, redundancy, className } = ledger.kind;
         if (await this.isHealthy(label)) {
-          // Every group has a member outside the oldest ranks.
           const reached = progress.map((rank) => rank.get(ledger) ?? 0).sort((a, b) => a - b);
-          await ledger.checkWhole(container, reached[hasMapChanged ? 0 : redundancy] ?? 0);
-          await (await container.kvCreate()).put('key', 'value');
+          await ledger.checkWhole(container, reached.at(hasMapChanged ? 0 : -1) ?? 0);
+          const writer = isIdle ? await pool.contOpen(label, { mode: 'rw' }) : container;
+          await (await writer.kvCreate()).put('key', 'value');
         } else {
           // The encoding of partial stripes is a modification too.
           const isModified = !isIdle || className.startsWith('EC');

@@ -112,13 +112,17 @@ export function mapOf({ map, mapVersion }: RestorePlan): PoolMap {
 /**
  * The containers whose redundancy groups may have ended up with the states of different moments. A container is whole if it tolerates
  * the failure of all ranks that may lack its last modification: then every group has had a complete source.
+ *
+ * A group that lies on such ranks alone has no trace of what it has lost, so a container counts as modified for as long as it had a
+ * writer. `states` are from after the eviction of all handles.
  */
 export function tornContainers(plan: RestorePlan, states: readonly ContainerState[], results: readonly ReconciledContainer[]): Uuid[] {
   const map = mapOf(plan);
   const byUuid = new Map(results.map((result) => [result.uuid, result]));
   const isTorn = (container: ContainerState): boolean => {
     const { lastModified = 0n, lostObjects = 0 } = byUuid.get(container.uuid) ?? {};
-    const deadRanks = plan.ranks.filter(({ completeUntil }) => completeUntil <= lastModified).map(({ rank }) => rank);
+    const mayLack = (completeUntil: Epoch): boolean => completeUntil <= lastModified || completeUntil <= (container.writerClosedAt ?? 0n);
+    const deadRanks = plan.ranks.filter(({ completeUntil }) => mayLack(completeUntil)).map(({ rank }) => rank);
     return lostObjects > 0 || containerTolerance({ map, deadRanks }, container) < 0;
   };
   return states.filter(isTorn).map(({ uuid }) => uuid);

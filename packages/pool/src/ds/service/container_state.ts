@@ -14,4 +14,6 @@ export interface ContainerState extends PoolContainer {
   readonly missedSnapshot?: { readonly name: string; readonly isOverdue: boolean } | undefined;
   /** The snapshot that it shows since a rollback or restore was interrupted. */
   readonly interruptedAt?: bigint | undefined;
+  /** The HLC value at which a handle with write access was last closed or evicted. */
+  readonly writerClosedAt?: bigint;
 }
