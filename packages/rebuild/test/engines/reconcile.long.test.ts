@@ -1,23 +1,40 @@
-import { PoolProp, objectIdClass, uuidGenerate, type Epoch } from '@daos/common';
+import { PoolProp, objectIdClass, pause, uuidGenerate, type Epoch } from '@daos/common';
 import { dcContCreateSnapshot, dcContDestroy } from '@daos/container/dc';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 import { dcObjFetch, dcObjPunch, dcObjPunchDkey, dcObjUpdate, dcObjVerify, type DcObject } from '@daos/object/dc';
 import type { DcPool } from '@daos/pool/dc';
 import { dsPoolSvcDrain, dsPoolSvcSetProp } from '@daos/pool/ds';
+import { jest } from '@jest/globals';
 
+import { SessionCalls } from '../../src/ds/reconcile/calls.js';
+import { RECONCILE_SURVEY } from '../../src/reconcile_rpc.js';
 import { RebuildOp } from '../../src/rpc.js';
 import { Engines } from './engines.js';
 import { CELL_BYTES, DKEY, Images, Tracked, array, dkeysOf, single } from './images.js';
 
 const CLASSES = ['RP_2G1', 'RP_3G1', 'EC_2P1G1', 'EC_2P1G1', 'EC_2P1G1', 'EC_2P2G1'];
 const RECLAIM_TIME = 4n;
+const BEYOND_GAP_MS = 1100;
 const STRIPE = array(0, 2 * CELL_BYTES);
 
 const put = (obj: DcObject, dkey: string, text = dkey) => dcObjUpdate(obj, Buffer.from(dkey), [single(text.length)], [Buffer.from(text)]);
 const putStripe = (obj: DcObject, text: string) => dcObjUpdate(obj, DKEY, [STRIPE], [Buffer.alloc(2 * CELL_BYTES, text)]);
 const getStripe = async (obj: DcObject) => Buffer.from((await dcObjFetch(obj, DKEY, [STRIPE], []))[0]?.data ?? []);
 const ranksOf = (obj: DcObject) => obj.placesOf(0).map(({ rank }) => rank) as [number, number, number];
+
+/**
+ * A target cannot prove that it has not aggregated what is older than the gap, which is one second here. Whether a write can be rolled
+ * back would thus depend on the speed of a test that has held aggregation.
+ */
+function reportNoAggregation(): void {
+  const { call } = SessionCalls.prototype;
+  jest.spyOn(SessionCalls.prototype, 'call').mockImplementation(async function (this: SessionCalls, at, rpc, input, data) {
+    const result = await call.call(this, at, rpc, input, data);
+    if (rpc.name === RECONCILE_SURVEY.name) Object.assign(result.output as object, { aggregatedTo: 0n });
+    return result as never;
+  });
+}
 
 describe('reconciling ranks that were restored from different moments', () => {
   const engines = new Engines();
@@ -31,12 +48,15 @@ describe('reconciling ranks that were restored from different moments', () => {
   });
   beforeEach(async () => void (images = await Images.create(engines, pool)));
   afterEach(() => dcContDestroy(pool, images.cont.uuid, { force: true }));
+  afterEach(() => void jest.restoreAllMocks());
   afterAll(() => engines.stop());
 
   it.each(seedsOf('engines/reconcile', 4))(
     'leaves whole versions, no older than redundancy allows, despite interruptions (seed %i)',
     async (seed) => {
       const random = seededRandom(seed);
+      const aggregates = seed % 2 === 0;
+      if (!aggregates) reportNoAggregation();
       const all = Array.from({ length: 60 }, (_, i) => new Tracked(images.object(CLASSES[i % CLASSES.length] as string), random));
       const phaseOf = [0, 1, 2, 3].map((rank) => (seed % 4 === 0 ? 3 * Math.min(rank, 1) : rank));
       const ends: number[][] = [];
@@ -47,7 +67,7 @@ describe('reconciling ranks that were restored from different moments', () => {
         ends.push(all.map(({ states }) => states.length - 1));
         for (const { log } of all) log.push('|');
         if (phase === 1 && seed % 3 === 0) snapshot = await dcContCreateSnapshot(images.cont);
-        if (seed % 2 === 0 && random.below(3) > 0) await images.aggregate();
+        if (aggregates && random.below(3) > 0) await images.aggregate();
         if (phase < 3) await images.take(...[0, 1, 2, 3].filter((rank) => phaseOf[rank] === phase));
       }
       await images.restore();
@@ -73,7 +93,7 @@ describe('reconciling ranks that were restored from different moments', () => {
           if (state?.some((digest, akey) => !allowed.some((other) => other[akey] === digest))) report(`wrong data at ${epoch}`);
           await dcObjVerify(one.obj, epoch ? { epoch } : {}).catch((error: unknown) => {
             isLost = true;
-            if (isCovered || !/CSUM|DATA_LOSS/.test(String(error))) report(String(error));
+            if (isCovered || !aggregates || !/CSUM|DATA_LOSS/.test(String(error))) report(String(error));
           });
         }
         lost += Number(isLost);
@@ -117,6 +137,21 @@ describe('reconciling ranks that were restored from different moments', () => {
     }
     expect(await getStripe(obj)).toEqual(Buffer.alloc(2 * CELL_BYTES, 'version 1'));
     await dcObjVerify(obj);
+  });
+
+  it.each([
+    ['rolls a stripe back that only its parity shard has', false],
+    ['gives such a stripe up if aggregation may have removed its earlier version', true],
+  ])('%s', async (_, mayBeAggregated) => {
+    if (!mayBeAggregated) reportNoAggregation();
+    const obj = images.object('EC_2P1G1');
+    for (const cell of [0, 1, 2]) {
+      await dcObjUpdate(obj, DKEY, [array(2 * cell * CELL_BYTES, 2 * CELL_BYTES)], [Buffer.alloc(2 * CELL_BYTES, 'data')]);
+      await pause(BEYOND_GAP_MS);
+      if (cell < 2) await images.take(ranksOf(obj)[obj.erasure!.memberOf(DKEY, cell)]!);
+    }
+    await images.restore();
+    expect(await images.reconcile()).toMatchObject({ lostObjects: Number(mayBeAggregated) });
   });
 
   it.each(['S1', 'RP_2G1'])('reports the time of the last modification, here a punch in class %s', async (name) => {
