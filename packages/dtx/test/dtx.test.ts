@@ -146,6 +146,17 @@ describe('a modification of several copies', () => {
     expect(leader.shard.read('key')).toBe('value 1');
   });
 
+  it('is not readable at a leader that cannot store it, although the others have committed it', async () => {
+    leader.canFlush = false;
+    leader.shard.dtxCommit = () => Promise.reject(new DaosError('NVME_IO'));
+    leader.deaf.add(1).add(2);
+    await expect(leader.write(1n)).rejects.toThrow('DER_INPROGRESS');
+    leader.standing = DtxStanding.COMMITTED;
+    leader.deaf.clear();
+    await until(() => leader.told.includes('commit 1'));
+    expect(leader.shard.read('key')).toBeUndefined();
+  });
+
   it('is judged by the leader alone when it has conditions: nobody else hears of one that fails', async () => {
     const make = (): Promise<void> => Promise.reject(new DaosError('EXIST', 'the key is there'));
     await expect(leader.write(1n, { make })).rejects.toMatchObject({ der: 'EXIST' });

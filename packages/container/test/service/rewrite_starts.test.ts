@@ -38,3 +38,15 @@ describe('a rewrite without a snapshot, whose owner keeps its handle', () => {
     await until(async () => (await rewrite()) === undefined);
   });
 });
+
+it('two attempts to begin one rewrite get the same snapshot, also if they overlap', async () => {
+  const waiting: (() => void)[] = [];
+  fixture.targets.snapshotTaken = () => new Promise((resolve) => waiting.push(resolve));
+  const attempts = Promise.all([begin(), begin()]);
+  await until(() => waiting.length === 2);
+  fixture.targets.snapshotTaken = () => Promise.resolve();
+  for (const resume of waiting) resume();
+  const [first, second] = await attempts;
+  expect(second.stable).toBe(first.stable);
+  expect(await rewrite()).toEqual({ owner: owner.handle, stable: first.stable });
+});
