@@ -3,9 +3,11 @@ import type { dfsContCreate } from '@daos/dfs';
 import { InvariantError, type SimThread } from '@daos/simulation';
 
 import type { Cluster, Host } from './cluster.js';
+import { NO_SPACE } from './excuses.js';
 import { CLIENTS, VISITOR } from './faults.js';
-import type { Theme, WorkloadName } from './settings.js';
+import type { WorkloadName } from './settings.js';
 import { Attributes } from './workloads/attributes.js';
+import { BATCHES_LABEL, Batches } from './workloads/batches.js';
 import { Counter } from './workloads/counter.js';
 import { Files } from './workloads/files.js';
 import { Filler } from './workloads/filler.js';
@@ -26,22 +28,10 @@ const PAUSE_STEP_MS = 500;
 const TIMEOUTS_MS = [1500, 6000, 60_000];
 const ABORTED_SHARE = 0.2;
 const ABORT_AFTER_MS = [1, 1, 30, 500];
-const PROBE_KEYS = 16;
+/** Each has its own pair of replicas, so that most links carry a write. */
+const PROBES = 16;
 const REDUNDANT = { rd_fac: '1', ec_cell_sz: '4KiB' };
 const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
-/** The errors that a fault explains. Any other fails the seed. */
-const EXCUSED =
-  /did not succeed within|in all \d+ attempts within|DER_(TIMEDOUT|UNREACH|HG|OOG|INPROGRESS|TX_RESTART|RF|NOTLEADER|NOTREPLICA|EP_OLD|CANCELED)\b|^DfsError: (EIO|ETIMEDOUT)/;
-const NO_SPACE = /DER_NOSPACE\b|^DfsError: ENOSPC/;
-const IO_ERROR = /DER_NVME_IO\b/;
-const FAULTY_DEVICE = /DER_NVME_IO\b.*: device \S+ is FAULTY/;
-const EXCUSED_BY_THEME: Partial<Record<Theme, RegExp>> = {
-  ioErrors: IO_ERROR,
-  deadDisk: IO_ERROR,
-  fullPool: NO_SPACE,
-};
-/** Without redundancy, a commit can lose every target that could tell its outcome. */
-const WRITERS_LOST = 'no target that the transaction writes to is in service; it may have been committed anyway';
 
 /** The client hosts, and the load that they put on the system. */
 export class Clients {
@@ -53,8 +43,8 @@ export class Clients {
   private readonly logged = new Set<string>();
   /** When the load is dense. */
   private readonly burstsMs: number[] = [];
-  /** The first client's object for `expectWrites`. */
-  private probe: KvObject | undefined;
+  /** The first client's objects for `expectWrites`. */
+  private readonly probes: KvObject[] = [];
   private readonly filler = new Filler('filler');
   private isRunning = true;
 
@@ -65,7 +55,8 @@ export class Clients {
       lists: [new Lists(simulation, 'objects', CLASSES)],
       privateObjects: [new PrivateObjects('objects', CLASSES)],
       files: settings.locks ? [files, new Locks(simulation, files.locksOf)] : [files],
-      growth: [new Growth(simulation, 'files', settings.durability)],
+      growth: [new Growth(simulation, 'files', settings.durability, settings.hasWideFile)],
+      batches: [new Batches(REDUNDANT)],
       counter: [new Counter('objects')],
       attributes: [new Attributes(simulation)],
       overtaking: [new Overtaking('objects')],
@@ -73,7 +64,7 @@ export class Clients {
       pairs: settings.isMixed ? [new Pairs('plain', 'SX')] : [],
     };
     this.workloads = [...settings.workloads.flatMap((name) => choices[name]), ...(settings.theme === 'fullPool' ? [this.filler] : [])];
-    if (settings.hasRewrites) this.workloads.push(new History(cluster, REDUNDANT, (error) => isExplained(error, cluster)));
+    if (settings.hasRewrites) this.workloads.push(new History(cluster, REDUNDANT));
   }
 
   /** Creates the containers. The load then runs until `stop`. */
@@ -93,11 +84,14 @@ export class Clients {
     this.burstsMs.push(ms - BURST_MS / 2);
   }
 
-  /** Fails the seed unless writes to all targets succeed in time. */
-  expectWrites(timeoutMs: number): void {
+  /** Fails the seed unless writes to all targets succeed in time. Beside a full disk, they may be refused for lack of space instead. */
+  expectWrites(timeoutMs: number, hasFullDisk: boolean): void {
+    const unlessRefused = (error: unknown): void => {
+      if (!hasFullDisk || !NO_SPACE.test(String(error))) throw error;
+    };
     const client = this.first();
     const write = (): Promise<unknown> =>
-      Promise.all(Array.from({ length: PROBE_KEYS }, async (_, i) => this.probe?.put(`key ${i}`, 'value', { timeoutMs })));
+      Promise.all(this.probes.map((probe) => probe.put('key', 'value', { timeoutMs }).catch(unlessRefused)));
     client.thread.run(write).catch((error: unknown) => {
       this.cluster.simulation.fail(new InvariantError(`writes have failed for as long as a fault lasted: ${String(error)}`));
     });
@@ -127,7 +121,9 @@ export class Clients {
     for (const one of this.connected.values()) for (const step of one.steps) await one.client.thread.run(step).catch(unlessLost);
     for (const workload of this.workloads) await client.thread.run(() => workload.finish(client)).catch(unlessLost);
     await client.thread.sleep(1);
-    for (const label of ['objects', 'files', ...(this.cluster.settings.hasRewrites ? ['original', 'standby'] : [])]) {
+    const { hasRewrites, workloads } = this.cluster.settings;
+    const optional = [...(hasRewrites ? ['original', 'standby'] : []), ...(workloads.includes('batches') ? [BATCHES_LABEL] : [])];
+    for (const label of ['objects', 'files', ...optional]) {
       const container = await client.open(label);
       const tx = container.txOpenSnap(await container.createSnapshot());
       for await (const oid of container.objects({ tx })) await container.objOpen(oid, { mode: 'ro' }).verify(tx);
@@ -190,13 +186,14 @@ export class Clients {
   }
 
   private async attempt({ name }: Host, step: Step): Promise<boolean> {
+    const startMs = this.cluster.simulation.nowMs;
     this.counts.operations++;
     try {
       await step();
       return true;
     } catch (error) {
       if (error instanceof InvariantError) throw error;
-      if (!isExplained(String(error), this.cluster))
+      if (!this.cluster.excuses.explain(String(error), startMs))
         throw new InvariantError(`no fault explains this error of ${name}: ${(error as Error).stack}`);
       this.counts.failed++;
       const line = `${name} ${String(error)}`;
@@ -208,19 +205,12 @@ export class Clients {
 
   private async createContainers({ thread, pool, open }: Client): Promise<void> {
     await pool.contCreate({ label: 'objects', props: REDUNDANT });
-    this.probe = await (await open('objects')).kvCreate({ class: 'RP_2GX' });
+    const objects = await open('objects');
+    while (this.probes.length < PROBES) this.probes.push(await objects.kvCreate({ class: 'RP_2G1' }));
     await thread.require<{ dfsContCreate: typeof dfsContCreate }>('@daos/dfs').dfsContCreate(pool, { label: 'files', props: REDUNDANT });
     if (this.cluster.settings.theme === 'fullPool') await pool.contCreate({ label: 'filler', props: REDUNDANT });
     if (this.cluster.settings.isMixed) await pool.contCreate({ label: 'plain', props: { rd_fac: '0' } });
   }
-}
-
-export function isExplained(error: string, { settings, mayHaveFaultyDevice }: Cluster): boolean {
-  const { isMixed, theme, fullDisks } = settings;
-  if (mayHaveFaultyDevice && FAULTY_DEVICE.test(error)) return true;
-  if (mayHaveFaultyDevice && settings.devices && IO_ERROR.test(error)) return true;
-  if (fullDisks && NO_SPACE.test(error)) return true;
-  return EXCUSED.test(error) || (isMixed && error.endsWith(WRITERS_LOST)) || (theme && EXCUSED_BY_THEME[theme]?.test(error)) === true;
 }
 
 /** A timeout, and for some calls a signal that aborts them while they are under way. */

@@ -3,6 +3,7 @@ import { InvariantError, SimHost, SimInternet, type SimProcess, type SimProgram,
 
 import { ControlPlane } from './control_plane.js';
 import { BLKID, STORAGE_DIR, dataTierOf } from './devices/data_disks.js';
+import { Excuses } from './excuses.js';
 import { DRPC_MODULE, nativeModule } from './program.js';
 import { serverNames, type Settings } from './settings.js';
 import { STORED_USE, storedUseModule } from './stored_use.js';
@@ -26,8 +27,7 @@ export class Cluster {
   readonly control: ControlPlane;
   readonly internet: SimInternet;
   readonly servers: readonly Host[];
-  /** A fault has been scheduled that can make one faulty. */
-  mayHaveFaultyDevice = false;
+  readonly excuses: Excuses;
   private readonly engines = new Map<Host, { readonly engine: RunningEngine; readonly thread: SimThread }>();
 
   constructor(
@@ -37,6 +37,7 @@ export class Cluster {
     private readonly onLog: (line: string) => void,
   ) {
     const names = serverNames(settings);
+    this.excuses = new Excuses(simulation, settings);
     this.internet = new SimInternet(simulation);
     this.control = new ControlPlane(simulation, names.length);
     this.servers = names.map((name) => simulation.process(name, (host) => host.task(() => this.runEngine(host))));

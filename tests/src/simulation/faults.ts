@@ -1,9 +1,6 @@
 import { seededRandom } from '@daos/gurt';
 import { generateFaults, type Fault } from '@daos/simulation';
 
-import type { Administrator } from './administrator.js';
-import { FABRIC_PORT, type Cluster, type Host } from './cluster.js';
-import { imageOf } from './devices/data_disks.js';
 import { serverNames, settingsOf, type Settings } from './settings.js';
 
 export const CLIENTS = ['client0', 'client1'];
@@ -11,9 +8,8 @@ export const CLIENTS = ['client0', 'client1'];
 export const VISITOR = 'visitor';
 /** The faults wait for this moment: once if they overlap, else one for each time that the pool is healthy. */
 export const HEALTHY = 'healthy';
-const FIRST_TARGET_TAG = 2;
 /** Peers witness a rank's progress once a second. */
-const IMAGE_AGE_MS_MIN = 3000;
+export const IMAGE_AGE_MS_MIN = 3000;
 /** An I/O that takes this long makes its device faulty. */
 const FAULTY_MS = 120_000;
 const OVERLAP_MS = 25_000;
@@ -35,10 +31,8 @@ const WEIGHTS = {
 };
 /** Faults that heartbeats survive. A pool has to work around one that lasts. */
 const GRAY = ['brokenLink', 'blockedPort', 'diskStall', 'deadDisk'];
-const GRAY_MS = 50_000;
+export const GRAY_MS = 50_000;
 const CUSTOMS = ['kill', 'stop', 'brokenLink', 'blockedPort', 'isolation', 'exclude', 'drain', 'extend'];
-/** The share of a disk's requests that fails with `ioErrors`. */
-const IO_ERROR_RATE = 0.03;
 /** The themes that stretch a fault, to between this and twice as long. */
 const LONG_MS = { minutes: 450_000, hours: 3_600_000 };
 /** Longer than a call's default timeout. */
@@ -126,8 +120,10 @@ function fullDisksOf(seed: number, settings: Settings, others: readonly Fault[])
   const processes = serverNames(settings).filter((_, rank) => settings.fullDisks === 'all' || rank === one);
   const chosen = random.below(2) === 0 ? processes : [processes[one % processes.length] ?? ''];
   // A restart may get its rank excluded, and a full disk cannot be refilled: an old image of another rank would destroy the last copy.
+  // `last_copy.ts` has that case.
   const imaged = others.filter((fault) => nameOf(fault) === 'oldImage').flatMap((fault) => failedServersOf(fault, settings));
-  const restarted = imaged.length > 0 ? imaged : chosen;
+  const staysAlone = others.some((fault) => isGray(fault, settings)) && random.below(2) === 0;
+  const restarted = imaged.length > 0 ? imaged : staysAlone ? [] : chosen;
   const [name, forMs] = [['kill', 'stop'][random.below(3)], 1 + random.below(RESTART_MS_MAX)];
   return [
     ...processes.map((process): Fault => ({ at: fullAt, kind: 'custom', args: { name: 'fullDisk', process, forMs: endMs - fullAt } })),
@@ -161,9 +157,10 @@ function isGray(fault: Fault, { overlaps, isMixed }: Settings): boolean {
   return !overlaps && !isMixed && GRAY.includes(nameOf(fault));
 }
 
-/** Whether writes have to succeed before the fault ends. `round` has the faults that wait for the same moment. */
+/** Whether writes have to succeed, or be refused by a full disk, before the fault ends. `round` has the faults that wait for the same moment. */
 export function mustBeMasked(fault: Fault, round: readonly Fault[], settings: Settings): boolean {
-  return isGray(fault, settings) && endOf(fault) - fault.at >= GRAY_MS && !round.map(nameOf).includes('fullDisk');
+  const isAlone = round.every((other) => other === fault || failedServersOf(other, settings).length === 0);
+  return isGray(fault, settings) && endOf(fault) - fault.at >= GRAY_MS && isAlone;
 }
 
 /** The host whose device a fault may make faulty: by errors, or by an I/O that takes two minutes. */
@@ -180,51 +177,4 @@ export function nameOf(fault: Fault): string {
 /** When a fault is over, counted from its moment. */
 export function endOf(fault: Fault): number {
   return fault.at + ('forMs' in fault.args ? fault.args.forMs : 0) + (nameOf(fault) === 'oldImage' ? IMAGE_AGE_MS_MIN : 0);
-}
-
-/** Defines the faults that the simulator does not know. */
-export function defineFaults(cluster: Cluster, admin: Administrator, fillPool: (forMs: number) => void): void {
-  const { simulation, internet, servers, settings } = cluster;
-  const define = (name: string, strike: (host: Host, forMs: number) => (() => unknown) | undefined): void =>
-    simulation.defineFault(name, (host, forMs) => {
-      const end = strike(host, forMs);
-      if (end) simulation.after(forMs, end);
-    });
-  const cut = (one: readonly Host[], isOther: (id: number) => boolean): (() => void) => {
-    const isOne = (id: number): boolean => one.some((host) => host.id === id);
-    return simulation.network.impose({ isCut: true, applies: (from, to) => (isOne(from) && isOther(to)) || (isOne(to) && isOther(from)) });
-  };
-  define('kill', (host) => {
-    host.kill();
-    return () => host.release();
-  });
-  define('stop', (host, forMs) => void cluster.stop(host, () => simulation.after(forMs, () => host.release())));
-  define('brokenLink', (host) => cut([host], (id) => id === (host.id + 1) % servers.length));
-  define('blockedPort', (host) => internet.block(host, FABRIC_PORT + FIRST_TARGET_TAG));
-  define('ioErrors', (host) => {
-    const ends = host.disks.map((disk) => disk.impair(IO_ERROR_RATE));
-    return () => ends.forEach((end) => end());
-  });
-  define('deadDisk', (host) => host.disk.impair(1));
-  define('fullPool', (_, forMs) => void fillPool(forMs));
-  define('isolation', (host) => {
-    const side = [host, simulation.processNamed(CLIENTS[0] ?? '')];
-    return cut(side, (id) => !side.some((one) => one.id === id));
-  });
-  for (const how of ['exclude', 'drain'] as const) {
-    define(how, ({ id: rank }) => {
-      const removed = admin.remove(rank, how);
-      return () => removed.then(() => admin.reintegrate(rank));
-    });
-  }
-  define('extend', () => void (settings.hasSpare && admin.extend(settings.ranks)));
-  define('oldImage', (host, forMs) => {
-    const restore = imageOf(host);
-    simulation.after(IMAGE_AGE_MS_MIN + forMs, () => {
-      host.hold();
-      restore();
-      host.release();
-    });
-    return undefined;
-  });
 }

@@ -3,6 +3,7 @@ import { parseArgs } from 'node:util';
 
 import { SeedFailure, runSeeds } from '@daos/simulation';
 
+import { CASES } from './cases.js';
 import { nameOf } from './faults.js';
 import { PLANTED_BUGS } from './planted_bugs.js';
 import { buildProgram } from './program.js';
@@ -17,6 +18,7 @@ const USAGE = `usage: node main.js [OPTION...] SEED|FIRST-LAST...
   --branches         report the error branches that few seeds or none have reached
   --shrink RUNS      spend up to this many runs on removing faults from a failing schedule (default 0)
   --fault-seconds N  let each fault last up to N s
+  --case NAME        use fixed settings and faults: ${Object.keys(CASES).join(', ')}
   --plant BUG        undo a guarantee, and stop at the first seed that notices: ${Object.keys(PLANTED_BUGS).join(', ')}`;
 
 const STACK_FRAMES = 12;
@@ -36,7 +38,7 @@ function parse() {
   try {
     return parseArgs({
       allowPositionals: true,
-      options: { restore: flag, undetected: flag, log: flag, branches: flag, shrink: text, 'fault-seconds': text, plant: text },
+      options: { restore: flag, undetected: flag, log: flag, branches: flag, shrink: text, 'fault-seconds': text, case: text, plant: text },
     });
   } catch (error) {
     return refuse((error as Error).message);
@@ -62,6 +64,8 @@ const { values, positionals } = parse();
 if (positionals.length === 0) refuse('no seed was given');
 if (values.restore && values['fault-seconds'] !== undefined) refuse('--fault-seconds does not apply to --restore');
 if (values.undetected && !values.restore) refuse('--undetected requires --restore');
+if (values.case !== undefined && (values.restore || values['fault-seconds'] !== undefined)) refuse('--case has its own faults');
+const directed = values.case === undefined ? undefined : (CASES[values.case] ?? refuse(`there is no case "${values.case}"`));
 const bug = values.plant === undefined ? undefined : (PLANTED_BUGS[values.plant] ?? refuse(`there is no bug "${values.plant}"`));
 const shrink = { runsMax: numberOf(values.shrink ?? '0') };
 const reports = new Map<number, RunReport>();
@@ -70,6 +74,7 @@ const branches = values.branches ? await RareBranches.start() : undefined;
 const program = await buildProgram(bug);
 const options: SystemOptions = {
   faultSecondsMax: values['fault-seconds'] === undefined ? undefined : numberOf(values['fault-seconds']),
+  directed,
   onLog: (line) => values.log && console.log(line),
   onReport: (report) => reports.set(current, report),
 };

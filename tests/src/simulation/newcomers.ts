@@ -2,16 +2,13 @@ import type { Pool, daosInit } from '@daos/client';
 import type { PoolHealth } from '@daos/proto/mgmt/pool';
 import { InvariantError, type Fault, type SimThread } from '@daos/simulation';
 
-import { isExplained } from './clients.js';
 import type { Cluster } from './cluster.js';
 import { endOf, failedServersOf } from './faults.js';
 import { stamp, stampOf } from './workloads/workload.js';
 
 const LABEL = 'archive';
-/** That of the command `daos`. The other calls have the library's default. */
-const CONNECT_TIMEOUT_MS = 35_000;
-/** Engines that begin to hang at the same moment may cost one election, and no more. */
-const BESIDE_HANGS_MS = 20_000;
+/** A failure may cost one failover of the pool service, and no more. The other calls have the library's default. */
+const CONNECT_TIMEOUT_MS = 20_000;
 /** Each program asks the ranks in another order, and only some orders meet the hung ones. */
 const STARTS_PER_HANG = 5;
 /** By redundancy factor. */
@@ -48,18 +45,18 @@ export class Newcomers {
   async startDuring(faults: readonly Fault[], health: PoolHealth | undefined): Promise<void> {
     const { simulation, settings } = this.cluster;
     const [beginMs, tolerated] = [simulation.nowMs, toleranceOf(health)];
-    const isHang = faults.every(({ kind, at }) => kind === 'stall' && at === faults[0]?.at);
+    const isHang = faults.every(({ kind, at }) => (kind === 'stall' || kind === 'mute') && at === faults[0]?.at);
     const judge = (error: unknown): void => {
       if (error instanceof InvariantError) throw error;
       const struck = faults.filter(({ at }) => beginMs + at <= simulation.nowMs);
       const failed = new Set(struck.flatMap((fault) => failedServersOf(fault, settings)));
       const text = `a new program has failed beside ${failed.size} failures, with ${tolerated} tolerated: ${String(error)}`;
-      if (failed.size <= tolerated || !isExplained(String(error), this.cluster)) throw new InvariantError(text);
+      if (failed.size <= tolerated || !this.cluster.excuses.explain(String(error), beginMs)) throw new InvariantError(text);
       this.cluster.log(text);
     };
     const startAt = async (ms: number): Promise<void> => {
       await this.thread.sleep(ms);
-      await this.start(isHang ? BESIDE_HANGS_MS : CONNECT_TIMEOUT_MS).catch(judge);
+      await this.start().catch(judge);
     };
     const timesOf = (fault: Fault): number[] => [
       // mostly before the failure is detected
@@ -71,14 +68,15 @@ export class Newcomers {
   }
 
   /** Runs one program. */
-  start(connectMs = CONNECT_TIMEOUT_MS): Promise<void> {
+  start(): Promise<void> {
     const { simulation } = this.cluster;
     const startMs = simulation.nowMs;
     const log = (step: string): void => this.cluster.log(`newcomer has ${step} after ${Math.round(simulation.nowMs - startMs)} ms`);
     return this.connected(async (pool) => {
       log('connected');
       // the library gives the timeout to the search for the pool, and again to the connection
-      if (simulation.nowMs - startMs > connectMs) throw new Error(`the connection did not succeed within ${connectMs} ms`);
+      if (simulation.nowMs - startMs > CONNECT_TIMEOUT_MS)
+        throw new Error(`the connection did not succeed within ${CONNECT_TIMEOUT_MS} ms`);
       const container = await pool.contOpen(LABEL, { mode: 'ro' });
       for (const name of CLASSES[this.factor]) {
         const kv = await container.kv(name, { class: name });
@@ -88,7 +86,7 @@ export class Newcomers {
         }
       }
       log('read');
-    }, connectMs);
+    });
   }
 
   /** Unlike a read, this does not pass over a target in service that fails. */
@@ -102,11 +100,11 @@ export class Newcomers {
     });
   }
 
-  private connected(work: (pool: Pool) => Promise<void>, timeoutMs = CONNECT_TIMEOUT_MS): Promise<void> {
+  private connected(work: (pool: Pool) => Promise<void>): Promise<void> {
     return this.thread.run(async () => {
       const daos = await this.thread.require<{ daosInit: typeof daosInit }>('@daos/client').daosInit({ agentDir: '/run' });
       try {
-        await work(await daos.poolConnect('tank', { timeoutMs }));
+        await work(await daos.poolConnect('tank', { timeoutMs: CONNECT_TIMEOUT_MS }));
       } finally {
         // a close gives up after 15 s, which an election may exceed
         await daos.close().catch((error: unknown) => this.cluster.log(`newcomer ${String(error)}`));

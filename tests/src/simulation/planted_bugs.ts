@@ -19,13 +19,23 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
   /** The bound of a file is raised after the write. */
   bound: {
     file: 'object/dist/src/dc/retry.js',
-    from: `${RAISE}\n      try {\n        return await attempts.next();`,
-    to: `try { const result = await attempts.next(); ${RAISE} return result;`,
+    from: `${RAISE}\n      attempts.checkGeneration();\n      try {\n        return await attempts.next();`,
+    to: `attempts.checkGeneration(); try { const result = await attempts.next(); ${RAISE} return result;`,
   },
   /** Reports of broken links are ignored. */
   reports: { file: 'pool/dist/src/ds/faults/failure_watch.js', from: 'links: this.lastingLinks(reports, nowMs)', to: 'links: []' },
   /** Storage that has gone back in time is trusted. */
   rollback: { file: 'rdb/dist/src/history/storage_history.js', from: 'return witnessed > ', to: 'return false && witnessed > ' },
+  /** A client waits for a silent rank instead of asking another. */
+  hedging: { file: 'common/dist/src/hedged.js', from: 'HEDGE_AFTER_MS = 200', to: 'HEDGE_AFTER_MS = 2e5' },
+  /** A leader that receives nothing steps down without a successor. */
+  handover: {
+    file: 'rdb/dist/src/raft/raft.js',
+    from: 'isLost(nowMs)) this.resign(this.hard.term,',
+    to: 'isLost(nowMs)) this.follow(this.hard.term, void 0,',
+  },
+  /** A batch of removals leaves the files' data behind. */
+  unlink: { file: 'dfs/dist/src/keyspace/batch_removal.js', from: 'await dropNamed(change, inodes);', to: '' },
   /** Storing a pool map needs a new block. */
   reserve: {
     file: 'native/dist/src/files/reserved_file.js',

@@ -54,6 +54,12 @@ const LIMITS: readonly SourceChange[] = [
   // Quotas that a few small files reach.
   { file: 'common/dist/src/property/container_property.js', from: 'QUOTA_BYTES_MIN = 1n << 20n', to: 'QUOTA_BYTES_MIN = 1n' },
   { file: 'container/dist/src/ds/quota/slice.js', from: 'SLICE_BYTES_MIN = 512 * 1024', to: 'SLICE_BYTES_MIN = 4096' },
+  // Files with more shards than the pool has targets, as if restored from a larger pool.
+  {
+    file: 'common/dist/src/object/object_id_generate.js',
+    from: 'if (groups * found.groupSize > space.targetCount)',
+    to: 'if (found.groupSize > space.targetCount)',
+  },
   // All simulated targets share one registry.
   {
     file: 'pool/dist/src/ds/shard/pool_metrics.js',

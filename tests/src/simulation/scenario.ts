@@ -1,10 +1,12 @@
 import type { Fault, Scenario, SimProgram, Simulation } from '@daos/simulation';
 
 import { Administrator } from './administrator.js';
+import type { DirectedCase } from './cases.js';
 import { Clients } from './clients.js';
 import { Cluster } from './cluster.js';
+import { defineFaults } from './custom_faults.js';
 import { BrokenDevice } from './devices/broken_device.js';
-import { HEALTHY, defineFaults, endOf, faultsOf, hostAtRiskOf, mustBeMasked } from './faults.js';
+import { HEALTHY, endOf, faultsOf, hostAtRiskOf, mustBeMasked, nameOf } from './faults.js';
 import { runRestore } from './restore/restore.js';
 import { LostRank } from './lost_rank.js';
 import { FullDisks } from './full_disks.js';
@@ -25,18 +27,20 @@ export interface RunReport {
 
 export interface SystemOptions {
   readonly faultSecondsMax?: number | undefined;
+  /** Replaces the settings and faults of every seed. */
+  readonly directed?: DirectedCase | undefined;
   readonly onLog: (line: string) => void;
   /** Called for each run that has passed. */
   readonly onReport: (report: RunReport) => void;
 }
 
 /** Engines and clients under load and faults. Health has to return by itself, and then the history and the stored data are checked. */
-export function systemScenario(program: SimProgram, { faultSecondsMax, onLog, onReport }: SystemOptions): Scenario<never> {
+export function systemScenario(program: SimProgram, { faultSecondsMax, directed, onLog, onReport }: SystemOptions): Scenario<never> {
   return {
     name: 'system',
-    faults: (seed) => faultsOf(seed, faultSecondsMax),
+    faults: (seed) => directed?.faults ?? faultsOf(seed, faultSecondsMax),
     async run(simulation) {
-      const cluster = new Cluster(simulation, program, settingsOf(simulation.seed), onLog);
+      const cluster = new Cluster(simulation, program, directed?.settings ?? settingsOf(simulation.seed), onLog);
       const clients = await failingOnRejections(simulation, () => run(cluster));
       onReport({ virtualMs: simulation.nowMs, faults: simulation.faults, ...clients.counts });
     },
@@ -77,12 +81,14 @@ async function run(cluster: Cluster): Promise<Clients> {
     if (device && settings.devices?.isQuiet) await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
     const health = newcomers && (await simulation.complete('the health report', CALLS_MS_MAX, admin.query())).health;
     const starts = newcomers?.startDuring(faults, health).catch((error: unknown) => simulation.fail(error));
+    const hasFullDisk = faults.map(nameOf).includes('fullDisk');
     for (const fault of faults) {
       simulation.after(fault.at, () => cluster.log(`FAULT ${fault.kind} ${JSON.stringify(fault.args)}`));
+      simulation.after(fault.at, () => cluster.excuses.struck(fault));
       const atRisk = hostAtRiskOf(fault);
       if (atRisk) admin.suspectDisks.add(simulation.processNamed(atRisk).id);
-      cluster.mayHaveFaultyDevice ||= atRisk !== undefined;
-      if (mustBeMasked(fault, faults, settings)) simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2));
+      if (mustBeMasked(fault, faults, settings))
+        simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2, hasFullDisk));
       for (const ms of [fault.at, endOf(fault)]) clients.burstAt(simulation.nowMs + ms);
     }
     simulation.reach(HEALTHY);
@@ -91,6 +97,7 @@ async function run(cluster: Cluster): Promise<Clients> {
     if (newcomers) await simulation.complete('the check of full disks', 2 * CALLS_MS_MAX, fullDisks.checkAndFree(newcomers));
     if (device) await simulation.complete('the repair of a device', Infinity, device.checkAndRepair());
     await simulation.complete('the recovery', Infinity, admin.untilHealthy());
+    cluster.excuses.recovered(admin.mayHaveLostPlainData);
     if (device) await simulation.complete('the check of all copies', CALLS_MS_MAX, device.checkCopies());
     if (starts) await simulation.complete('a new program', CALLS_MS_MAX, starts);
   }

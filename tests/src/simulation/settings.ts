@@ -5,12 +5,36 @@ const MIB = 1024 * 1024;
 const THEMES = { ioErrors: 0.12, deadDisk: 0.08, fullPool: 0.12, minutes: 0.01, hours: 0.002 };
 /** Quick to fill. */
 const SMALL_DATA_BYTES = 4 * MIB;
-/** Lower seeds are saved for the faults that they find, and have to keep their schedules. */
+/** Lower seeds have neither, which makes them several times cheaper. */
 const REWRITES_FROM_SEED = 884_000;
 const DEVICES_FROM_SEED = 880_000;
 const DEVICE_FAULTS = ['deadDevice', 'deviceErrors', 'deviceStall', 'missingDevice', 'staleDevice', 'evictedDevice'] as const;
 
-const WORKLOADS = ['lists', 'privateObjects', 'files', 'counter', 'attributes', 'overtaking', 'plainLists', 'pairs', 'growth'] as const;
+const WORKLOADS = [
+  'lists',
+  'privateObjects',
+  'files',
+  'counter',
+  'attributes',
+  'overtaking',
+  'plainLists',
+  'pairs',
+  'growth',
+  'batches',
+] as const;
+/** Of the workloads, in a seed that does not run all. */
+const WORKLOAD_SHARE = 0.42;
+/** A wide file costs as much as several workloads, so it is for the seeds that have few. */
+const WIDE_WORKLOADS_MAX = 3;
+
+/** The environment that no seed varies. */
+export const FIXED_ENV = {
+  D_LOG_MASK: 'INFO',
+  D_BUSY_POLL: '0',
+  DAOS_SCHED_UNIT_RUNTIME_MAX: '0',
+  DAOS_THREAD_MEMORY: '64',
+  DAOS_COSTLY_ASSERTS: '1',
+};
 
 export type Theme = keyof typeof THEMES;
 export type WorkloadName = (typeof WORKLOADS)[number];
@@ -63,6 +87,8 @@ export interface Settings {
   readonly hasNewcomers: boolean;
   /** Whether a further container is rewritten, as by rollbacks. */
   readonly hasRewrites: boolean;
+  /** Whether the file that grows has 32 groups, which share the targets. */
+  readonly hasWideFile: boolean;
   /** Without it, each server has one disk for both tiers. */
   readonly devices?: DeviceSettings;
   readonly env: Readonly<Record<string, string>>;
@@ -75,7 +101,7 @@ export function settingsOf(seed: number): Settings {
   const ranks = pick(3, 3, 4, 4, 5);
   const [election, heartbeat] = pick([7000, 3000], [2000, 500]);
   const env = {
-    ...{ D_LOG_MASK: 'INFO', D_BUSY_POLL: 0, DAOS_SCHED_UNIT_RUNTIME_MAX: 0, DAOS_THREAD_MEMORY: 64, DAOS_COSTLY_ASSERTS: 1 },
+    ...FIXED_ENV,
     ...{ RDB_ELECTION_TIMEOUT: election, RDB_REQUEST_TIMEOUT: heartbeat, RDB_LEASE_MAINTENANCE_GRACE: election },
     RDB_COMPACT_THRESHOLD: pick(2, 256),
     RDB_AE_MAX_ENTRIES: pick(1, 32),
@@ -89,6 +115,7 @@ export function settingsOf(seed: number): Settings {
   const dataBytes = (bytes: number): number => (theme === 'fullPool' ? SMALL_DATA_BYTES : bytes);
   return withDevices(seed, {
     ...{ ranks, theme, ...extras, ...additionsOf(seed, ranks) },
+    hasWideFile: extras.workloads.length <= WIDE_WORKLOADS_MAX,
     hasSpare: pick(false, false, true),
     targets: pick(1, 1, 2),
     serviceReplicas: ranks === 5 ? pick(3, 5) : 3,
@@ -132,7 +159,7 @@ function extrasOf(seed: number): Pick<Settings, 'theme' | 'locks' | 'stopsRebuil
     locks: random.below(4) === 0,
     stopsRebuilds: random.below(8) === 0,
     timestamps: random.below(3) === 0 ? 16 : 1024,
-    workloads: random.below(4) === 0 ? WORKLOADS : WORKLOADS.filter(() => random.below(2) === 0),
+    workloads: random.below(4) === 0 ? WORKLOADS : WORKLOADS.filter(() => random.next() < WORKLOAD_SHARE),
   };
 }
 

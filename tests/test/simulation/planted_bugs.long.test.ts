@@ -1,20 +1,27 @@
-import { SEED_MS_MAX, simulate } from './simulate.js';
+import { SEED_MS_MAX, expectToPass, simulate } from './simulate.js';
 
-// Each of these seeds has a fault that can expose the bug. The first one that does ends the run.
+/** In its case, most seeds expose a bug. The first one that does ends the run. */
+const SEEDS_MAX = 20;
+
 it.each([
-  ['lease', [1504, 2629, 2905, 3494, 1, 2, 5, 7, 15, 41, 47, 53]],
-  ['decision', [1, 9, 12, 15, 16, 17, 21, 28]],
-  ['reports', [19, 11, 13, 20, 44, 77]],
-  ['cancellation', [3, 1, 4, 5, 7, 10, 11, 12]],
-  ['rollback', [67, 76, 101, 160, 237, 270]],
-  ['bound', [24, 19, 13]],
-  ['reserve', [651, 1645, 1785]],
+  ['lease', 'isolatedReader', /has read the count/],
+  ['decision', 'absentParticipant', /is only in the objects|of the two keys/],
+  ['reports', 'brokenLink', /writes have failed/],
+  ['cancellation', 'abortedWrites', /has taken effect after/],
+  ['rollback', 'oldImage', /InvariantError|DER_MISMATCH/],
+  ['bound', 'wideFile', /file \S+ has \d+ bytes/],
+  ['unlink', 'quota', /EDQUOT|has outlived its file/],
+  ['reserve', 'brokenLinkOnFullDisks', /writes have failed|a full disk stops more/],
+  ['hedging', 'hungEngines', /a new program has failed/],
+  ['handover', 'deafRank', /a new program has failed/],
 ])(
-  'the planted bug "%s" is noticed',
-  async (bug, seeds) => {
-    const { status, lines } = await simulate('--plant', bug, ...seeds.map(String));
-    expect(lines).toContainEqual(expect.stringMatching(/^seed \d+ failed: InvariantError/));
-    expect(status).toBe(1);
+  'the planted bug "%s" fails the case %s, which passes without it',
+  async (bug, name, complaint) => {
+    const { lines } = await simulate('--plant', bug, '--case', name, `1-${SEEDS_MAX}`);
+    const output = lines.join('\n');
+    const [, seed, failure = output] = /^seed (\d+) failed: (.*)/m.exec(output) ?? [];
+    expect(failure).toMatch(complaint);
+    await expectToPass([Number(seed)], '--case', name);
   },
   5 * SEED_MS_MAX,
 );

@@ -94,7 +94,6 @@ export class BrokenDevice {
     this.uuid = (await this.list()).find(({ ctrlr }) => ctrlr?.pciAddr === this.path)?.uuid ?? '';
     await this.witness.write();
     await admin.sleep(IMAGE_AGE_MS);
-    cluster.mayHaveFaultyDevice = true;
     admin.deviceUnderRepair = this.uuid;
     simulation.defineFault(settings.fault, (_, forMs) => {
       this.strike(settings.fault, forMs);

@@ -8,6 +8,8 @@ import { NO_KERNEL, NO_TIMES, withFile } from './files.js';
 import { pick, stamp, type Client, type Step, type Workload } from './workload.js';
 
 const CLASSES = ['RP_2GX', 'EC_2P1GX'];
+/** With more than 16 groups, a file has a bound of 8 before it has none, and two of its groups are exchanged. */
+const WIDE_CLASSES = ['RP_2G32'];
 const CHUNK_BYTES = 4096;
 const CHUNKS = [1, 2, 3, 5, 8, 9, 12];
 const DATA = stamp(1, 8);
@@ -40,6 +42,7 @@ export class Growth implements Workload {
     private readonly simulation: Simulation<never>,
     private readonly label: string,
     private readonly durability: Durability,
+    private readonly isWide: boolean,
   ) {}
 
   async start(client: Client): Promise<Step[]> {
@@ -52,12 +55,14 @@ export class Growth implements Workload {
     const container = await client.open(this.label);
     const dfs = await mount(container);
     const files: Opened[] = [];
-    for (const name of CLASSES) {
+    for (const name of this.isWide ? WIDE_CLASSES : CLASSES) {
       const { array } = await dfs.open(`/${name}`, { create: true, access: 'rw', class: name, chunkSize: CHUNK_BYTES });
       files.push({ name, container, array, vfs });
     }
     this.opened.set(client, files);
-    return [() => this.modify(client, pick(random, files)), () => this.inspect(client, pick(random, files))];
+    const steps = [() => this.modify(client, pick(random, files)), () => this.inspect(client, pick(random, files))];
+    // An operation on all groups costs as much as several others.
+    return this.isWide ? [() => pick(random, steps)()] : steps;
   }
 
   async finish(client: Client): Promise<void> {

@@ -34,7 +34,6 @@ export class History implements Workload {
   constructor(
     private readonly cluster: Cluster,
     private readonly props: Readonly<Record<string, string>>,
-    private readonly isExplained: (error: string) => boolean,
   ) {
     this.original = this.volumeOf('original');
     this.standby = this.volumeOf('standby');
@@ -74,7 +73,7 @@ export class History implements Workload {
     const format = { chunkSize: CHUNK_BYTES, fileClass: pick(client.random, ['RP_2GX', 'EC_2P1G1']) };
     const dfs = client.thread.require<{ dfsContCreate: typeof dfsContCreate }>('@daos/dfs');
     await dfs.dfsContCreate(pool, { label: original.ledger.label, props, ...format });
-    const owner = (this.owner = new Owner(cluster, client, original.ledger, standby.ledger, this.isExplained));
+    const owner = (this.owner = new Owner(cluster, client, original.ledger, standby.ledger));
     await owner.start(pool);
     return () =>
       owner.step().catch((cause: unknown) => {

@@ -52,7 +52,6 @@ export class Owner {
     private readonly client: Client,
     private readonly original: Ledger,
     private readonly standby: Ledger,
-    private readonly isExplained: (error: string) => boolean,
   ) {
     this.commands = new Commands(client);
   }
@@ -204,11 +203,13 @@ export class Owner {
   /** Repeats a call for as long as faults fail it. */
   private async insist(call: () => Promise<unknown>): Promise<void> {
     for (; ; await this.client.thread.sleep(RETRY_MS)) {
+      const startMs = this.nowMs;
       try {
         return void (await call());
       } catch (error) {
         const text = fullTextOf(error);
-        if (error instanceof InvariantError || !(this.isExplained(text) || text.endsWith(STILL_BEGINNING))) throw error;
+        if (error instanceof InvariantError || !(this.cluster.excuses.explain(text, startMs) || text.endsWith(STILL_BEGINNING)))
+          throw error;
       }
     }
   }
