@@ -100,6 +100,11 @@ describe('the plan of a restore', () => {
     expect([torn(forced, 50), torn(forced, 102)]).toEqual([[], [0, 1]]);
   });
 
+  it('if forced, does not hold a writer against the newest image, although others have served for longer', () => {
+    const images = [300, 300, 290].map((seconds, rank) => old(seconds, { startedFrom: at(100 + rank) }));
+    expect(torn({ ...surveyOf(images), force: true }, 102, 0, { writerClosedAt: at(310) })).toEqual([0, 1]);
+  });
+
   it('if forced, does not take a rank that is being refilled for the newest', () => {
     const map = poolMapUpdate(REBUILT, MapOp.REINT, [2]).map;
     const images = [101, 102].map((seconds) => current(300, { ...knowing(map), startedFrom: at(seconds) }));

@@ -119,9 +119,12 @@ export function mapOf({ map, mapVersion }: RestorePlan): PoolMap {
 export function tornContainers(plan: RestorePlan, states: readonly ContainerState[], results: readonly ReconciledContainer[]): Uuid[] {
   const map = mapOf(plan);
   const byUuid = new Map(results.map((result) => [result.uuid, result]));
+  // What was written after the most complete image is given up with the rollback, in all groups alike.
+  const restoredTo = plan.ranks.reduce((most, { completeUntil }) => (completeUntil > most ? completeUntil : most), 0n);
   const isTorn = (container: ContainerState): boolean => {
     const { lastModified = 0n, lostObjects = 0 } = byUuid.get(container.uuid) ?? {};
-    const mayLack = (completeUntil: Epoch): boolean => completeUntil <= lastModified || completeUntil <= (container.writerClosedAt ?? 0n);
+    const { writerClosedAt = 0n } = container;
+    const mayLack = (until: Epoch): boolean => until <= lastModified || (until <= writerClosedAt && until < restoredTo);
     const deadRanks = plan.ranks.filter(({ completeUntil }) => mayLack(completeUntil)).map(({ rank }) => rank);
     return lostObjects > 0 || containerTolerance({ map, deadRanks }, container) < 0;
   };
