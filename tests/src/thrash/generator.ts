@@ -9,10 +9,10 @@ import type { Configuration, Plan, PlannedStep } from './plan.js';
 const ROUNDS = 4;
 /** How many operations of each role a round may have. One without a fault excuses no error. */
 const COUNTS: readonly (readonly [Role, readonly number[]])[] = [
-  ['owner', [1, 2, 2]],
-  ['administrator', [0, 1, 1, 1, 2]],
-  ['fault', [0, 1, 1, 2]],
-  ['user', [3, 4]],
+  ['owner', [2, 2, 3]],
+  ['administrator', [0, 1, 1, 2, 2]],
+  ['fault', [0, 1, 1, 2, 2]],
+  ['user', [4, 5]],
 ];
 /** Of so many random operations, the one that has met the round's others least often joins it. */
 const CANDIDATES = 3;

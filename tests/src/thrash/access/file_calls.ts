@@ -74,7 +74,9 @@ export class FileCalls {
   }
 }
 
-async function writeAll(file: promises.FileHandle, data: Uint8Array, offset: number): Promise<void> {
+async function writeAll(file: promises.FileHandle, received: Uint8Array, offset: number): Promise<void> {
+  // The kernel splits a write at the pages of its buffer, which would tear a word unless that is aligned.
+  const data = new Uint8Array(received);
   for (let done = 0; done < data.length;) done += (await file.write(data, done, data.length - done, offset + done)).bytesWritten;
 }
 

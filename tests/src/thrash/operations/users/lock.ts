@@ -5,7 +5,7 @@ import { LOCK_FILE } from '../../model/files.js';
 import type { World } from '../../world.js';
 import type { Operation } from '../operation.js';
 
-const HELD_MS_MAX = 3000;
+const HELD_MS_MAX = 6000;
 /** Longer than a session takes to expire. */
 const WAIT_SECONDS = 45;
 /** It opens the file without creating it, since the mount may be gone. */

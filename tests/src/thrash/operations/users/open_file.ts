@@ -2,7 +2,7 @@ import { FILES, bytesOf, treeOf, treeWith } from '../../model/files.js';
 import type { Operation } from '../operation.js';
 import { FileActions } from './file_actions.js';
 
-const OPEN_MS_MAX = 20_000;
+const OPEN_MS_MAX = 60_000;
 
 /** Keeps a file open on a mount, perhaps after removing it, and then reads or writes it. */
 export const openFile: Operation = {
@@ -14,7 +14,7 @@ export const openFile: Operation = {
     await actions.attempt('hold', async () => {
       if (!(await mount.call('hold', [file.path]))) return;
       try {
-        if (step.oneIn(2)) await actions.remove();
+        if (!step.oneIn(3)) await actions.remove();
         await step.think(OPEN_MS_MAX);
         const use = step.pick(['none', 'read', 'write']);
         if (use === 'read') actions.saw(treeOf(file, await mount.call('readHeld', [])), startMs);
