@@ -170,7 +170,9 @@ export class LogWriter {
     this.flushes.push(flush);
     this.bytesInFlight += payloadBytes;
     const bytes = buffer.seal({ generation, sequence, durable: this.durable });
-    for (const done of data) void this.awaitWrite(flush, done);
+    const { wal, bytes: at } = this;
+    // A recovery without the data file could not tell that the record's data is missing.
+    for (const done of data) void this.awaitWrite(flush, done, () => this.isDurable && wal.revoke(at));
     if (this.isDurable) {
       void this.awaitWrite(flush, this.wal.append(buffer.buffer, bytes));
       this.growOther();
@@ -283,11 +285,12 @@ export class LogWriter {
     return Math.max(BYTES_FIRST, 2 ** Math.ceil(Math.log2(GROWTH * generationBytes)));
   }
 
-  private async awaitWrite(flush: Flush, write: Promise<void>): Promise<void> {
+  private async awaitWrite(flush: Flush, write: Promise<void>, onError?: () => void): Promise<void> {
     try {
       await write;
       flush.writesLeft--;
     } catch (error) {
+      onError?.();
       flush.error ??= asIndexFailure(error);
       this.hooks.onFailure(flush.error);
     }

@@ -30,6 +30,7 @@ export class Wal {
   /** False from a failure to the next generation: the disk may be full. */
   private canGrow = true;
   private growing: Promise<void> | undefined;
+  private revokedAt = Infinity;
   private readonly appends = new Set<Promise<void>>();
 
   private constructor(
@@ -146,11 +147,18 @@ export class Wal {
     return this.file.sync();
   }
 
+  /** `close` erases the record at this position, which ends the log there. It must not have been acknowledged. */
+  revoke(at: number): void {
+    this.revokedAt = Math.min(this.revokedAt, at);
+  }
+
   /** Waits for what is under way: a descriptor that is closed below a write may by then be another file's. */
   async close(): Promise<void> {
     this.wanted = 0;
     await Promise.allSettled(this.appends);
     await this.growing;
+    // if this fails too, recovery still verifies the record's data
+    if (this.revokedAt < Infinity) await this.file.writeDurably(ZEROS, SECTOR_BYTES, this.revokedAt).catch(() => undefined);
     await this.file.close();
   }
 

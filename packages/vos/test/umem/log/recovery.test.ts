@@ -1,3 +1,4 @@
+import { DaosError } from '@daos/common';
 import { crc32c } from '@node-rs/crc32';
 
 import { openLmdb } from '../../../src/umem/lmdb_store.js';
@@ -28,6 +29,20 @@ describe('recovery after a process was killed with writes in the page cache', ()
     expect(test.get('key')).toBe('refers to the data');
     test.disk.loseAll();
     expect(test.dataAt(4096, bytes.length)).toBe('unflushed');
+  });
+
+  it('without the data file omits a record whose data has failed', async () => {
+    test = await TestUmem.create();
+    test.put('key', 'acknowledged');
+    test.writeData(0, 'data');
+    await test.umem.durable();
+    test.put('key', 'failed');
+    const done = new Promise<void>((_, reject) => setImmediate(reject, new DaosError('NVME_IO')));
+    test.umem.dependsOn({ offset: 4096, bytes: 1, crc: 0, done });
+    await expect(test.umem.durable()).rejects.toMatchObject({ der: 'NVME_IO' });
+    await test.umem.close().catch(() => undefined);
+    await test.open({ dataFile: Object.assign(test.disk.dataFile(DATA), { isLost: true }) });
+    expect(test.get('key')).toBe('acknowledged');
   });
 
   it('makes the log durable before it changes the index', async () => {
