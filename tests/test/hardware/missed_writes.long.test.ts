@@ -1,4 +1,4 @@
-import { existsSync, mkdirSync, mkdtempSync, renameSync, rmSync } from 'node:fs';
+import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -57,7 +57,7 @@ it("a device with the only copy of writes from a rank's absence is not replaced,
   const blank = (await users.devices(2)).find((device) => device.uuid !== uuid)!;
   const refusal = await replaceWith(blank.uuid).then(() => '', String);
   const mark = /delete (\S+\/vos-\d\.only-copy)/.exec(refusal)?.[1] ?? refusal;
-  expect([mark, existsSync(mark)]).toEqual([mark, true]);
+  expect(readFileSync(mark, 'utf8')).toMatch(/^\d{19}$/);
 
   rmSync(path, { recursive: true });
   renameSync(`${path}.pulled`, path);

@@ -1,7 +1,8 @@
-import { isInService } from '@daos/common/internal';
+import { isExcluded, isInService } from '@daos/common/internal';
 import { dsContOnOpen } from '@daos/container/ds';
 import { tlsKey, TlsTag, type EngineModule, type TargetXstream, type Xstream } from '@daos/engine';
 import { checkServer, dsPoolChildLookup, POOL_CHILDREN, POOL_SYSTEM } from '@daos/pool/ds';
+import { OnlyCopyMark } from '@daos/pool/internal';
 
 import { DTX_ABORT, DTX_CHECK, DTX_COMMIT, DTX_RELAY } from '../rpc.js';
 import { Dtx } from './dtx.js';
@@ -65,8 +66,11 @@ export const dtxModule: EngineModule = {
       const dtx = startTarget(xs, metrics);
       return { cleanup: () => dtx.close().finally(metrics.stop) };
     }
-    xs.operation(IN_SERVICE, ({ pool, participants }: InServiceArgs) => {
-      const { map } = xs.tls(POOL_SYSTEM).lookup(pool);
+    xs.operation(IN_SERVICE, ({ pool, participants, asker }: InServiceArgs) => {
+      const system = xs.tls(POOL_SYSTEM);
+      const { map } = system.lookup(pool);
+      // Its detached index may have committed what no other target knows, so it follows nobody until its reintegration.
+      if (isExcluded(map?.targetOf(xs.engine.rank, asker)) && new OnlyCopyMark(system.storage, pool, asker).exists) return [];
       return map ? participants.filter(({ rank, target }) => isInService(map.targetOf(rank, target))) : participants;
     });
     xs.operation(MEMBERS, (pool: string) => {

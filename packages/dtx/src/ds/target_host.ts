@@ -16,6 +16,8 @@ export const IN_SERVICE = 'dtx.inService';
 export const MEMBERS = 'dtx.members';
 
 export interface InServiceArgs {
+  /** A target of this engine. */
+  readonly asker: number;
   readonly pool: string;
   readonly participants: readonly DtxParticipant[];
 }
@@ -107,7 +109,7 @@ export class TargetHost implements DtxHost {
   }
 
   inService({ pool }: DtxPlace, participants: readonly DtxParticipant[]): Promise<readonly DtxParticipant[]> {
-    return this.xs.onSystem<InServiceArgs, readonly DtxParticipant[]>(IN_SERVICE, { pool, participants });
+    return this.xs.onSystem<InServiceArgs, readonly DtxParticipant[]>(IN_SERVICE, { pool, participants, asker: this.xs.target });
   }
 
   members({ pool }: DtxPlace): Promise<readonly DtxMember[]> {

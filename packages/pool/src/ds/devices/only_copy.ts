@@ -1,11 +1,11 @@
-import { existsSync } from 'node:fs';
-import { open, rm } from 'node:fs/promises';
+import { existsSync, readFileSync } from 'node:fs';
+import { rm } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
 import { TAG_SYSTEM } from '@daos/cart';
-import type { PoolTarget, Uuid } from '@daos/common';
+import type { Epoch, PoolTarget, Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
-import { syncFolder } from '@daos/gurt';
+import { replaceFile, syncFolder } from '@daos/gurt';
 
 import { POOL_TGT_ONLY_COPY } from '../../lease_rpc.js';
 import { checkServer } from '../serve.js';
@@ -15,7 +15,7 @@ import type { PoolSystem } from '../system.js';
 const TIMEOUT_MS = 30_000;
 
 /**
- * An empty file beside the index of a faulty target's shard that has values which no other target has.
+ * A file beside the index of a faulty target's shard that has values which no other target has.
  * 1. A target that misses such a value has the mark set before its rebuild ends, and so before the faulty target is excluded.
  * 2. While it exists, the device is not replaced by another one, and a reintegration keeps the shard's replicas.
  * 3. It is cleared when the target serves again. An administrator deletes it to give the values up.
@@ -31,9 +31,16 @@ export class OnlyCopyMark {
     return existsSync(this.path);
   }
 
-  async set(): Promise<void> {
-    await (await open(this.path, 'w')).close();
-    await syncFolder(dirname(this.path));
+  /** The file's content, in decimal: the shard has every write up to this epoch. */
+  get completeUntil(): Epoch | undefined {
+    const text = this.exists ? readFileSync(this.path, 'utf8') : '';
+    return /^\d+$/.test(text) ? BigInt(text) : undefined;
+  }
+
+  /** The target is still in service, so no write has succeeded without it. */
+  async set(now: Epoch): Promise<void> {
+    if (this.exists) await syncFolder(dirname(this.path));
+    else await replaceFile(this.path, String(now));
   }
 
   async clear(): Promise<void> {
@@ -57,7 +64,7 @@ export function serveOnlyCopies(system: PoolSystem): void {
     checkServer(POOL_TGT_ONLY_COPY.name, request);
     const { pool, target } = request.input;
     system.lookup(pool);
-    await new OnlyCopyMark(system.storage, pool, target).set();
+    await system.alone(pool, () => new OnlyCopyMark(system.storage, pool, target).set(system.xs.hlc.get()));
     return { output: {} };
   });
 }

@@ -60,9 +60,11 @@ export class RebuildEngine {
       const run = this.running(pool, id);
       if (run.isStarted) return;
       const map = this.mapOf(pool, id);
+      const { storage } = this.xs.tls(POOL_SYSTEM);
+      const leftAt = storage.targets.map((index) => new OnlyCopyMark(storage, pool, index).completeUntil ?? this.leftAt(pool));
       await this.xs.onTargets<StartArgs, void>(
         RebuildTargetOp.START,
-        { pool, run: id, op: opOf(id), epoch, map, leftAt: this.leftAt(pool) },
+        { pool, run: id, op: opOf(id), epoch, map, leftAt },
         this.targetsOf(pool),
       );
       run.isStarted = true;

@@ -52,8 +52,8 @@ export interface StartArgs {
   readonly epoch: Epoch;
   /** Encoded. */
   readonly map: Uint8Array;
-  /** See `RunSettings`. */
-  readonly leftAt: Epoch | undefined;
+  /** By target; see `RunSettings`. */
+  readonly leftAt: readonly (Epoch | undefined)[];
 }
 
 export interface SealArgs {
@@ -94,7 +94,7 @@ class RebuildTarget {
     if (op === RebuildOp.REBUILD) this.still.get(pool)?.upTo(epoch);
     const decoded = PoolMap.decode(map, run.version);
     if (decoded.targetsByStatus(ComponentStatus.DOWN).length > 0) this.disturbed.set(dsPoolChildLookup(this.xs, pool), epoch);
-    this.runs.set(pool, new TargetRun(this.xs, { pool, run, op, epoch, leftAt, map: decoded }));
+    this.runs.set(pool, new TargetRun(this.xs, { pool, run, op, epoch, leftAt: leftAt[this.xs.target], map: decoded }));
   }
 
   /** Serves REBUILD_KEPT_SINCE. */

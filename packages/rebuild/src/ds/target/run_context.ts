@@ -22,7 +22,7 @@ export interface RunSettings {
   readonly op: RebuildOp;
   readonly epoch: Epoch;
   readonly map: PoolMap;
-  /** If this whole rank is out of service: it has received all writes up to this epoch. */
+  /** If this whole rank is out of service, or this target is marked as an only copy: it has received all writes up to this epoch. */
   readonly leftAt?: Epoch | undefined;
 }
 
