@@ -126,7 +126,10 @@ export class Clients {
     for (const label of ['objects', 'files', ...optional]) {
       const container = await client.open(label);
       const tx = container.txOpenSnap(await container.createSnapshot());
-      for await (const oid of container.objects({ tx })) await container.objOpen(oid, { mode: 'ro' }).verify(tx);
+      for await (const oid of container.objects({ tx })) {
+        if (this.cluster.objectsToRepair.has(`${oid.hi}.${oid.lo}`)) await container.objOpen(oid, { mode: 'rw' }).repair();
+        await container.objOpen(oid, { mode: 'ro' }).verify(tx);
+      }
     }
   }
 

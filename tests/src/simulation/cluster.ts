@@ -19,6 +19,7 @@ const BUG = /assertion failed|AssertionError|TypeError|RangeError|ReferenceError
 
 /** The time, host and thread of a log line. All threads share the logger, which therefore names the wrong ones. */
 const LOG_ORIGIN = / [\d/]+ [\d:.]+ \S+ \S+\]/;
+const ONLY_COPY = /object (\S+) has values that exist only on a faulty device/;
 
 export type Host = SimProcess<never>;
 
@@ -28,6 +29,8 @@ export class Cluster {
   readonly internet: SimInternet;
   readonly servers: readonly Host[];
   readonly excuses: Excuses;
+  /** The objects for which an event has advised a repair, as `HI.LO`. */
+  readonly objectsToRepair = new Set<string>();
   private readonly engines = new Map<Host, { readonly engine: RunningEngine; readonly thread: SimThread }>();
 
   constructor(
@@ -53,6 +56,10 @@ export class Cluster {
       print: (text) => {
         this.log(`${host.name} ${text.replace(LOG_ORIGIN, '').trimEnd()}`);
         if (BUG.test(text)) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
+        const [, object] = ONLY_COPY.exec(text) ?? [];
+        if (object === undefined) return;
+        this.objectsToRepair.add(object);
+        this.excuses.onlyCopyFailed();
       },
       module: (name, thread) => {
         if (name === STORED_USE) return storedUseModule(thread);

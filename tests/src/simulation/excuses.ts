@@ -48,6 +48,11 @@ export class Excuses {
     if (name === 'fullPool' || name === 'fullDisk') this.add(NO_SPACE, RECLAIM_MS);
   }
 
+  /** A faulty device has the only copy of a value. */
+  onlyCopyFailed(): void {
+    this.add(/DER_(CSUM|DATA_LOSS)\b/);
+  }
+
   /** `mayHaveLostPlainData`: see `Administrator`. */
   recovered(mayHaveLostPlainData: boolean): void {
     for (const excuse of this.excuses) excuse.untilMs = Math.min(excuse.untilMs, this.simulation.nowMs + excuse.aftermathMs);
