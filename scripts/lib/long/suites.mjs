@@ -57,7 +57,7 @@ export const RULES = {
   history: { prefixes: ['tests/history/'] },
   checker: { prefixes: ['tests/failures/checker', 'tests/backup'] },
   chaos: { prefixes: ['tests/failures/chaos/', 'tests/failures/network/'] },
-  manual: { prefixes: ['tests/docs/', 'tests/bad_input', 'tests/diagnostics'] },
+  manual: { prefixes: ['tests/docs/', 'tests/bad_input', 'tests/diagnostics'], artifacts: ['sdk'] },
   rebuild: { prefixes: ['rebuild/'] },
   kubernetes: { prefixes: ['tests/kubernetes/'], artifacts: ['packages'] },
   files: { prefixes: ['tests/files/', 'dfs/'], artifacts: ['sdk'] },

@@ -57,7 +57,9 @@ export class FileActions {
     const startMs = world.nowMs();
     // Other clients may have the old file open.
     const endUnlink =
-      what === 'overwrite' || what === 'truncate' ? undefined : world.conditions.begin(new RegExp(`${file.path}.*(ESTALE|stale file|error -116)`, 'is'));
+      what === 'overwrite' || what === 'truncate'
+        ? undefined
+        : world.conditions.begin(new RegExp(`${file.path}.*(ESTALE|stale file|error -116)`, 'is'));
     const end = world.contents.begin(`${what} by ${access.name}`, files, { truncates: what === 'truncate' });
     let outcome: Outcome = 'failed';
     await this.attempt(what, async () => {
