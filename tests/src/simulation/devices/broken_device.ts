@@ -33,7 +33,8 @@ const ATTEMPTS_MAX = 5;
  */
 export class BrokenDevice {
   private readonly path: string;
-  private readonly disk: SimDisk;
+  /** The one that the engine has last served from. */
+  private disk: SimDisk;
   /** From before the witness's values. */
   private readonly image: SimDisk['directory'];
   private uuid = '';
@@ -179,6 +180,8 @@ export class BrokenDevice {
 
   private async setFaulty(): Promise<void> {
     if ((await this.list()).some((device) => device.uuid === this.uuid && isFaulty(device))) return;
+    // An image that lacked only what the log holds has been accepted, and is now the newer one.
+    this.disk = this.host.mounts.get(this.path) ?? this.disk;
     await this.admin.callRank(this.host.id, MgmtMethod.DEV_SET_FAULTY, [SetFaultyReq, { uuid: this.uuid }], DevManageResp);
   }
 

@@ -13,7 +13,7 @@ import { Owner, TOO_FEW_TARGETS } from './owner.js';
 import { User } from './user.js';
 
 /** What a program may get while its container is read-only or over its quota, or when its file was replaced. */
-const DISTURBED = /^DfsError: (EBUSY|ESTALE|EDQUOT|ENOENT|EEXIST)|^DaosError: DER_BUSY/;
+const DISTURBED = /^DfsError: (EBUSY|ESTALE|EDQUOT|ENOENT|EEXIST|EIO.*was rolled back or restored)|^DaosError: DER_BUSY/;
 
 /** One container with its mounts. */
 interface Volume {
