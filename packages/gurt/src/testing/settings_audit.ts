@@ -60,8 +60,8 @@ function missingTests(names: readonly TestName[]): TestName[] {
   });
 }
 
-/** The first argument of `it(...)` and of `it.each(...)(...)`. */
-const TITLE = /(?:\bit|\))\(\s*(['"`])(.+?)\1,/g;
+/** The first argument of `it(...)`, `itLong(...)` and `it.each(...)(...)`. */
+const TITLE = /(?:\bit(?:Long)?|\))\(\s*(['"`])(.+?)\1,/g;
 
 function testTitles(directory: string): string[] {
   return readdirSync(directory, { recursive: true, encoding: 'utf8' })
