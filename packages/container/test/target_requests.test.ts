@@ -10,12 +10,16 @@ const system = new SystemFixture();
 let cont: DcCont;
 
 const lookUpHandle = () => system.engine(1).xs.onTarget(0, 'probe.lookup', { pool: system.pool, handle: cont.handle });
+const ask = (operation: string) =>
+  system.engine(1).xs.onSystem(operation, { pool: system.pool, container: cont.uuid, handle: cont.handle });
 
 beforeAll(async () => {
   await system.start(2);
   await system.createPool();
   const pool = await system.connect();
   cont = await dcContOpen(pool, await dcContCreate(pool, { label: 'data' }));
+  // The pool map, which names the service, may reach this rank after the handle.
+  await until(() => ask('cont.fetchHandle').then(Boolean, () => false));
 });
 afterAll(() => system.stop());
 
@@ -25,9 +29,6 @@ it('a target admits a handle that it has seen revoked if the service has it, as 
 });
 
 describe('a pool whose start meets disk errors', () => {
-  const ask = (operation: string) =>
-    system.engine(1).xs.onSystem(operation, { pool: system.pool, container: cont.uuid, handle: cont.handle });
-
   beforeAll(async () => {
     const { storage } = system.engine(1).xs.tls(POOL_SYSTEM);
     jest.spyOn(Object.getPrototypeOf(storage) as typeof storage, 'readMap').mockRejectedValue(new DaosError('NVME_IO'));
