@@ -60,6 +60,12 @@ import { Site } from './site.js';
     expect(await shell('cd plain; mkdir -p .snapshots/1; ls -A . .snapshots')).toBe('.:\n.snapshots\n\n.snapshots:\n1\n');
   });
 
+  it('is absent behind a new link whose directory the kernel has cached', async () => {
+    await shell('ls -l plain');
+    await site.done('container create tank inner --type POSIX --path @m/plain/inner');
+    expect(await shell('cd plain/inner; mkdir .snapshots; ls -A')).toBe('.snapshots\n');
+  });
+
   it('gives way to a real entry', async () => {
     await site.done('filesystem put - daos://tank/home/.snapshots', 'real');
     await until(async () => (await shell('cat .snapshots')) === 'real', 100);

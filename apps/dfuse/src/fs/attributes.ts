@@ -87,6 +87,7 @@ export class AttributeRequests {
     const name = decodeByteText(request.name());
     if (name.startsWith(SECURITY_PREFIX)) throw new ErrnoError('EOPNOTSUPP', name);
     const id = this.changeable(request, name);
+    const { node } = request;
     const value = request.data(length);
     const isLink = name === LINK_XATTR && decodeContainerLink(value, name).type === 'POSIX' && vfs.identify(id).isDirectory;
     if (isLink && !(await isEmptyDirectory(vfs, id))) throw new ErrnoError('EOPNOTSUPP', `${name} of a non-empty directory`);
@@ -96,7 +97,10 @@ export class AttributeRequests {
       dropsSetgid: (more & ACL_KILLS_SETGID) !== 0,
     };
     await vfs.setXattr(id, name, value, mode);
-    if (isLink) newLinks.add(id);
+    if (!isLink) return undefined;
+    newLinks.add(id);
+    // With cached attributes, `chdir` would send no request, and enter the directory instead of the container.
+    await source.surroundings.notifier.forgetAttributes(node);
     return undefined;
   }
 
