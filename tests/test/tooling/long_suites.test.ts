@@ -19,7 +19,7 @@ describe('npm run test:long', () => {
       '-rlE',
       '--include=*.ts',
       '--exclude-dir=dist',
-      '--exclude=tier.ts',
+      '--exclude-dir=src',
       '(byTier|isLongTier|itLong)[(<]',
       ...find.slice(0, 4),
     ];
