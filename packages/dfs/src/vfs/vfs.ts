@@ -222,7 +222,17 @@ export class Vfs {
     this.options.metrics?.transferred('WRITE', data.length);
     const write = (): Maybe<bigint> =>
       andThen(this.context.fence(file.node), () => this.writing(file.node, () => this.data.write(file, data, offset, mode)));
-    return mode.isWriteBack ? this.writing(file.node, () => this.writeBack(file.node, write)) : write();
+    const refused = (error: unknown): never => {
+      // The kernel has copied it to its pages, and may keep them. The reply cannot wait for this, because one of them may be locked.
+      if (mode.isInPages) void this.context.pages.dropRange(file.node, offset, data.length);
+      throw error;
+    };
+    try {
+      const written = mode.isWriteBack ? this.writing(file.node, () => this.writeBack(file.node, write)) : write();
+      return written instanceof Promise ? written.catch(refused) : written;
+    } catch (error) {
+      return refused(error);
+    }
   }
 
   /** Clears the set-ID bits as a write by an unprivileged user must. Returns whether the mode has changed. */
