@@ -1,4 +1,5 @@
 import { execFileSync } from 'node:child_process';
+import { DaosError } from '@daos/common';
 import { DfsError } from '@daos/dfs';
 
 import { dataRuns, SparseFile } from '../src/filesystem/copy/holes.js';
@@ -65,6 +66,8 @@ it('tells what failed about which file, and what to do', () => {
   expect(fileFailure('daos://t/h/x', new DfsError('EBUSY', 'remove', '/'), { EBUSY: 'the root' })).toMatchObject({
     message: 'daos://t/h/x: the root',
   });
+  const stale = new DfsError('ESTALE', 'read', '/x', 'it was removed', { cause: new DaosError('EP_OLD', 'aggregated') });
+  expect(fileFailure('daos://t/h/x', stale)).toMatchObject({ message: 'daos://t/h/x: stale file handle; it was removed' });
   const other = new Error('x');
   expect(fileFailure('daos://t/h/x', other)).toBe(other);
 });

@@ -6,6 +6,8 @@ import { isDfsError } from '@daos/dfs';
  * several causes, such as a full pool and a full disk, so only this error knows the remedy.
  */
 export function storageFailureOf(error: unknown): DaosError | undefined {
+  // The old versions of a removed file are gone, which is no failure of the storage.
+  if (isDfsError(error, 'ESTALE') && isDaosError(error.cause, 'EP_OLD')) return undefined;
   const cause = isDfsError(error) ? error.cause : error;
   // Conditional updates enforce the rules about names.
   return isDaosError(cause) && !['NONEXIST', 'EXIST'].includes(cause.der) ? cause : undefined;

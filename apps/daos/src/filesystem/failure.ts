@@ -16,6 +16,7 @@ const REASONS: Partial<Record<ErrnoName, string>> = {
   EACCES: 'permission denied',
   ENOSPC: 'no space left',
   EDQUOT: 'quota exceeded',
+  ESTALE: 'stale file handle',
   ELOOP: 'too many levels of symbolic links',
 };
 
