@@ -5,7 +5,7 @@ import { isAvailable, isLeftOutOfGroup, isLegalTransition } from '../system/memb
 import type { ManagementService } from '../system/management_service.js';
 import { excludesDeadRanks } from '../system/properties.js';
 import type { SystemDb } from '../system/system_db.js';
-import { RasId } from './ras_event.js';
+import { RasId, RasSeverity } from './ras_event.js';
 
 /**
  * What the leader of the management service does about an event. Other servers' events come here forwarded. Rejects with
@@ -56,7 +56,8 @@ function isReporterInGroup({ reporter }: RASEvent, db: SystemDb): boolean {
 async function markMember(event: RASEvent, db: SystemDb, log: ControlLog, state: 'Errored' | 'Excluded' | 'Stopped'): Promise<void> {
   await db.updateMember(event.rank, (member) => {
     if (isStale(event, member.incarnation) || !isLegalTransition(member.state, state)) return undefined;
-    log.error(`rank ${member.rank}: ${member.state}->${state} (${event.msg})`);
+    const isOrderly = state !== 'Excluded' && event.severity === RasSeverity.NOTICE;
+    log[isOrderly ? 'notice' : 'error'](`rank ${member.rank}: ${member.state}->${state} (${event.msg})`);
     return { state, info: event.msg };
   });
 }

@@ -2,7 +2,7 @@ import { ControlLog } from '@daos/control';
 import { RASEvent } from '@daos/proto/shared/event';
 
 import { applyEventOnLeader } from '../../src/events/leader_events.js';
-import { RasId } from '../../src/events/ras_event.js';
+import { RasId, RasSeverity } from '../../src/events/ras_event.js';
 import { ReplicaCluster } from './replica_cluster.js';
 
 it('a report of a dead rank counts only while its reporter is in the group, and has not started again', async () => {
@@ -25,5 +25,24 @@ it('a report of a dead rank counts only while its reporter is in the group, and 
   } finally {
     await cluster.remove();
     await log.close();
+  }
+});
+
+it('a restart of a server logs no error, but the death of an engine does', async () => {
+  const cluster = await ReplicaCluster.create(3);
+  const errors: string[] = [];
+  const log = { error: (line: string) => errors.push(line), notice() {} } as unknown as ControlLog;
+  try {
+    await cluster.startAll();
+    const ms = await cluster.untilLeader();
+    for (const event of [
+      { id: RasId.ENGINE_STOPPED, rank: 1, severity: RasSeverity.NOTICE },
+      { id: RasId.ENGINE_DIED, rank: 1, severity: RasSeverity.NOTICE },
+      { id: RasId.ENGINE_DIED, rank: 2, severity: RasSeverity.ERROR, msg: 'killed' },
+    ])
+      await applyEventOnLeader(RASEvent.fromPartial(event), ms, log);
+    expect(errors).toEqual(['rank 2: Joined->Errored (killed)']);
+  } finally {
+    await cluster.remove();
   }
 });
