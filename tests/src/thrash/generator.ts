@@ -4,9 +4,11 @@ import type { Coverage } from './coverage.js';
 import { OPERATIONS } from './operations/index.js';
 import type { Operation, Role } from './operations/operation.js';
 import { pick } from './pick.js';
-import type { Configuration, Plan, PlannedStep } from './plan.js';
+import { settingsOf, type Configuration, type Plan, type PlannedStep } from './plan.js';
 
 const ROUNDS = 4;
+/** A round on one rank takes a third of the CPU time, and serves as well for the features of clients. */
+const RANKS = [1, 1, 1, 3, 3, 4];
 /** How many operations of each role a round may have. One without a fault excuses no error. */
 const COUNTS: readonly (readonly [Role, readonly number[]])[] = [
   ['owner', [2, 2, 3]],
@@ -23,25 +25,32 @@ export interface GeneratorOptions {
   readonly providers: readonly string[];
   /** Every round has these. */
   readonly required?: readonly Operation[];
+  /** Every configuration has these, in the words of `settingsOf`. */
+  readonly settings?: readonly string[];
 }
 
-const CONFIGURATIONS_MAX = 1000;
+const CONFIGURATIONS_MAX = 100_000;
 
 /** The same seed and coverage give the same plan. */
 export function generatePlan(seed: number, options: GeneratorOptions): Plan {
-  const { providers, required = [] } = options;
+  const { providers, required = [], settings = [] } = options;
   const random = seededRandom(seed);
   for (let tried = 0; tried < CONFIGURATIONS_MAX; tried++) {
     const configuration = configurationOf(random, providers);
     if (required.some((operation) => operation.applies?.(configuration) === false)) continue;
+    if (!settings.every((setting) => settingsOf(configuration).includes(setting))) continue;
     return { seed, configuration, rounds: Array.from({ length: ROUNDS }, (_, i) => roundOf(random, configuration, i, options)) };
   }
-  throw new Error(`no configuration supports all of ${required.map(({ name }) => name).join(', ')}: name fewer with --with`);
+  const wanted = [...required.map(({ name }) => name), ...settings].join(', ');
+  throw new Error(`no configuration supports ${wanted}: change --with, by the table in tests/src/thrash/README.md`);
 }
 
 function configurationOf(random: Random, providers: readonly string[]): Configuration {
   const oneIn = (n: number): boolean => random.below(n) === 0;
-  const [ranks, isPoolOld, targets] = [pick(random, [1, 1, 3, 3, 3, 4]), oneIn(5), pick(random, [1, 2, 2])];
+  const [ranks, isPoolOld] = [pick(random, RANKS), oneIn(5)];
+  const redundancy = ranks === 1 ? 'none' : pick(random, ['none', 'replicas', 'replicas', 'replicas', 'parity', 'parity'] as const);
+  // A new erasure-coded file needs three targets in service, also while a rank is excluded.
+  const targets = redundancy === 'parity' ? 2 : pick(random, [1, 2, 2]);
   return {
     ranks,
     hasServerPerRank: ranks === 3 && oneIn(3),
@@ -50,7 +59,7 @@ function configurationOf(random: Random, providers: readonly string[]): Configur
     devices: isPoolOld || oneIn(4) ? 1 : targets,
     deviceClass: isPoolOld || oneIn(3) ? 'file' : 'kdev',
     provider: pick(random, oneIn(3) ? providers : providers.slice(0, 1)),
-    redundancy: ranks === 1 ? 'none' : pick(random, ['none', 'replicas', 'replicas', 'replicas', 'parity', 'parity']),
+    redundancy,
     hasChecksums: !oneIn(3),
     isPoolSmall: oneIn(3),
     hasQuotas: oneIn(3),

@@ -28,7 +28,7 @@ const results: RunResult[] = [];
 const pairsOf = ({ dir }: Options): string => join(dir, 'pairs.json');
 const endOf = ({ minutes }: Options): number => startedAt + minutes * MINUTE_MS;
 const hasTime = (options: Options): boolean => !signal.aborted && Date.now() < endOf(options);
-const elapsed = (): string => `${((Date.now() - startedAt) / MINUTE_MS).toFixed(1)} minutes`;
+const elapsed = (until = Date.now()): string => `${((until - startedAt) / MINUTE_MS).toFixed(1)} minutes`;
 
 async function run(plan: Plan, options: Options): Promise<RunResult> {
   const coverage = new Coverage();
@@ -42,7 +42,7 @@ async function run(plan: Plan, options: Options): Promise<RunResult> {
   console.log(
     `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${calls.succeeded} calls, ${calls.failed} errors`,
   );
-  for (const { property, message } of violations.slice(0, VIOLATIONS_SHOWN_MAX)) console.log(`  ${property}: ${message}`);
+  for (const { property, message, foundAt } of violations.slice(0, VIOLATIONS_SHOWN_MAX)) console.log(`  ${property} at ${elapsed(foundAt)}: ${message}`);
   const checkout = options.checkout === WORKSPACE ? '' : ` --checkout ${options.checkout}`;
   if (keptIn !== undefined) console.log(`  every step: ${keptIn}/steps.log\n  npm run thrash -- --replay ${keptIn}/plan.json${checkout}`);
   return result;

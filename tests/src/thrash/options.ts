@@ -9,16 +9,16 @@ import { z } from 'zod';
 import { WORKSPACE } from '../commands.js';
 import { operationNamed } from './operations/index.js';
 import type { Operation } from './operations/operation.js';
-import { PLAN, type Plan } from './plan.js';
+import { PLAN, isSetting, type Plan } from './plan.js';
 
-export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with OPERATION,...] [--checkout DIR] [--dir DIR]
+export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with NAME,...] [--checkout DIR] [--dir DIR]
        npm run thrash -- --replay PLAN [--checkout DIR] [--dir DIR]
        npm run thrash -- --shorten PLAN [--minutes M] [--checkout DIR] [--dir DIR]
 
 Runs users, commands and faults against each other on real systems, one for each seed. Needs root.
   --seed N        the first seed (default: random)
   --minutes M     begin no further round after this long (default: 10)
-  --with NAMES    put these operations into every round
+  --with NAMES    put these operations into every round, and these settings, such as ranks=1, into every configuration
   --checkout DIR  test the programs of another built checkout
   --dir DIR       keep failures and the counts of pairs there (default: build/thrash)
   --replay PLAN   run the plan.json of a failure again
@@ -30,6 +30,7 @@ export interface Options {
   readonly seed: number;
   readonly minutes: number;
   readonly required: readonly Operation[];
+  readonly settings: readonly string[];
   readonly checkout: string;
   readonly dir: string;
   readonly plan: Plan | undefined;
@@ -50,7 +51,8 @@ export function parseOptions(args: readonly string[]): Options | undefined {
   const { seed = String(randomInt(SEED_MAX)), minutes = '10' } = values;
   if (!/^\d+$/.test(seed) || Number(seed) > SEED_MAX) throw new Error(`--seed must be a whole number up to ${SEED_MAX}, not "${seed}"`);
   if (!/^\d+(\.\d+)?$/.test(minutes)) throw new Error(`--minutes must be a number, not "${minutes}"`);
-  const required = values.with?.split(',').map(operationNamed) ?? [];
+  const words = values.with?.split(',') ?? [];
+  const [settings, required] = [words.filter(isSetting), words.filter((word) => !isSetting(word)).map(operationNamed)];
   if (required.filter(({ breaksDevice }) => breaksDevice).length > 1)
     throw new Error('--with may name only one operation that breaks a device');
   const checkout = pathOf(values.checkout ?? WORKSPACE);
@@ -59,7 +61,7 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     pathOf(values.dir ?? join(WORKSPACE, 'build/thrash')),
     planPath === undefined ? undefined : readPlan(pathOf(planPath)),
   ];
-  return { seed: Number(seed), minutes: Number(minutes), required, checkout, dir, plan, shortens: values.shorten !== undefined };
+  return { seed: Number(seed), minutes: Number(minutes), required, settings, checkout, dir, plan, shortens: values.shorten !== undefined };
 }
 
 /** npm has changed the working directory. */

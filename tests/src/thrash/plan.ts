@@ -36,10 +36,17 @@ export type Configuration = z.infer<typeof CONFIGURATION>;
 export type PlannedStep = z.infer<typeof STEP>;
 export type Plan = z.infer<typeof PLAN>;
 
+/** Words such as `ranks=3` and `hasQuotas`. */
+export function settingsOf(configuration: Configuration): string[] {
+  return Object.entries(configuration).flatMap(([key, value]) => (value === false ? [] : value === true ? key : `${key}=${value}`));
+}
+
+export function isSetting(word: string): boolean {
+  return Object.hasOwn(CONFIGURATION.shape, word.replace(/=.*/, ''));
+}
+
 export function planText({ seed, configuration, rounds }: Plan): string {
-  const settings = Object.entries(configuration).flatMap(([key, value]) =>
-    value === false ? [] : value === true ? key : `${key}=${value}`,
-  );
+  const settings = settingsOf(configuration);
   const stepText = ({ operation, variant, atMs }: PlannedStep): string =>
     `${operation}${variant === 'plain' ? '' : ` (${variant})`}${atMs > 0 ? ` at ${(atMs / 1000).toFixed(1)} s` : ''}`;
   return [`seed ${seed}: ${settings.join(' ')}`, ...rounds.map((steps, i) => `  round ${i + 1}: ${steps.map(stepText).join(', ')}`)].join(

@@ -44,8 +44,8 @@ export class World {
   /** As they were when the round began. */
   devices: Device[] = [];
   needsUpgrade: boolean;
-  /** Writes to files that another client may have removed meanwhile. As in DAOS, only the checker is sure to free such data. */
-  strandedWrites = 0;
+  /** Of writes to files that another client may have removed meanwhile. As in DAOS, only the checker is sure to free such data. */
+  readonly strandedStamps = new Set<number>();
   private readonly stopped = new AbortController();
   private stamp = FILES.length;
   private daos: Daos | undefined;

@@ -1,6 +1,6 @@
 import { Coverage } from '../../src/thrash/coverage.js';
 import { generatePlan } from '../../src/thrash/generator.js';
-import { ANY_ERROR, Conditions } from '../../src/thrash/model/conditions.js';
+import { SERVER_FAULT, Conditions } from '../../src/thrash/model/conditions.js';
 import { Contents } from '../../src/thrash/model/contents.js';
 import { HOT_FILES, bytesOf, treeOf, treeWith } from '../../src/thrash/model/files.js';
 import { OPERATIONS, operationNamed } from '../../src/thrash/operations/index.js';
@@ -38,8 +38,9 @@ it('a condition explains its own errors until the system has healed, and never a
   const conditions = new Conditions(() => 10);
   conditions.begin(/EBUSY/);
   expect(['EBUSY', 'EIO'].map((error) => conditions.explain(error, 20, 30))).toEqual([true, false]);
-  conditions.begin(ANY_ERROR);
+  conditions.begin(SERVER_FAULT);
   expect([conditions.explain('AssertionError', 20, 30), conditions.explain('EIO', 1, 9)]).toEqual([false, false]);
+  expect(['EIO', 'EINVAL', 'ENOENT'].map((code) => conditions.explain(`mount replace hot/1: ${code}`, 20, 30))).toEqual([true, false, false]);
   conditions.healed();
   expect([conditions.explain('EIO', 5, 30), conditions.explain('EIO', 20, 30)]).toEqual([true, false]);
 });
@@ -64,6 +65,14 @@ describe('plans', () => {
       return coverage.pairCount;
     };
     expect(await pairsOf(true)).toBeGreaterThan(await pairsOf(false));
+  });
+
+  it('have the operations and settings of --with', () => {
+    const planWith = (words: string) => generatePlan(1, { ...parseOptions(['--with', words]), coverage: new Coverage(), providers: ['ofi+tcp'] });
+    const { configuration, rounds } = planWith('ranks=4,clone,isPoolOld');
+    expect(configuration).toMatchObject({ ranks: 4, isPoolOld: true });
+    for (const steps of rounds) expect(steps.map(({ operation }) => operation)).toContain('clone');
+    expect(() => planWith('ranks=1,extend')).toThrow('no configuration supports extend, ranks=1');
   });
 
   it('are shortened to the steps that a failure needs', async () => {

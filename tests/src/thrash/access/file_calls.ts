@@ -49,6 +49,11 @@ export class FileCalls {
     await this.fs.mkdir(join(this.root, path), { recursive: true });
   }
 
+  async list(directory: string): Promise<string[]> {
+    const names = await unlessAbsent(this.fs.readdir(join(this.root, directory)));
+    return (names ?? []).map((name) => join(directory, name));
+  }
+
   async removeAll(): Promise<void> {
     for (const name of await this.fs.readdir(this.root)) await this.fs.rm(join(this.root, name), { recursive: true });
   }

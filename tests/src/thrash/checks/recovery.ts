@@ -6,6 +6,8 @@ import type { World } from '../world.js';
 
 const RECOVERY_MS_MAX = 180_000;
 const REPEAT_MS = 8000;
+/** Advice that fails so often with the same error is wrong. */
+const FAILURES_MAX = 6;
 /** Advice that only shows more, or that `Recovery` follows unasked. */
 const INFORMATIVE = / (query|list-|net-test)|^systemctl start|RANK/;
 /** The system takes a moment to learn of a faulty device. */
@@ -14,6 +16,7 @@ const UNREPORTED_POLLS_MAX = 5;
 /** An administrator who restarts what is down, undoes their own commands, and otherwise does only what health advises. */
 export class Recovery {
   private readonly lastRunMs = new Map<string, number>();
+  private readonly failures: string[] = [];
   private unreportedPolls = 0;
 
   constructor(private readonly world: World) {}
@@ -56,10 +59,16 @@ export class Recovery {
     await Promise.all(clients.map(async (client) => client.start?.()));
   }
 
+  private failed(error: string, problem: string): void {
+    this.world.log(error);
+    this.failures.push(error);
+    if (this.failures.filter((one) => one === error).length === FAILURES_MAX) throw new Violation('no recovery', `${problem}: ${error}`);
+  }
+
   private async follow(command: string, problem: string): Promise<never> {
     const { world, lastRunMs } = this;
     if (!INFORMATIVE.test(command) && world.nowMs() > (lastRunMs.get(command) ?? -Infinity) + REPEAT_MS) {
-      await world.run(command).catch((error: unknown) => world.log(errorMessage(error)));
+      await world.run(command).catch((error: unknown) => this.failed(errorMessage(error), problem));
       lastRunMs.set(command, world.nowMs());
     }
     throw new Error(`${problem}; next command: ${command}`);

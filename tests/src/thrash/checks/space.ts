@@ -1,5 +1,6 @@
 import { errorMessage } from '@daos/gurt';
 
+import { stampsIn } from '../model/files.js';
 import { Violation } from '../model/violation.js';
 import type { World } from '../world.js';
 import { tidy } from './data.js';
@@ -15,7 +16,7 @@ export async function checkSpaceReturns(world: World): Promise<void> {
   world.standby = undefined;
   await tidy(world);
   await world.library.call('removeAll', []);
-  if (world.strandedWrites > 0) await freeStranded(world);
+  if (world.strandedStamps.size > 0) await freeStranded(world);
   const expectEmpty = async (): Promise<void> => {
     const { tiers, totalTargets } = await world.servers.pool();
     const data = tiers?.at(-1);
@@ -29,11 +30,16 @@ export async function checkSpaceReturns(world: World): Promise<void> {
   });
 }
 
+/** A leaked object may hold only what was written to it after its removal. */
 async function freeStranded(world: World): Promise<void> {
+  const { library, strandedStamps } = world;
   world.conditions.begin(/NO_HDL|BUSY/);
-  const report = await world.run('daos filesystem check tank home --flags=print,remove,evict');
-  const leaked = Number(/leaked OIDs in namespace = (\d+)/.exec(report)?.[1]);
-  const text = `${leaked} objects have leaked, and ${world.strandedWrites} writes may have followed a removal`;
-  world.log(text);
-  if (!(leaked <= world.strandedWrites)) throw new Violation('lost space', text);
+  await world.run('daos filesystem check tank home --flags=relink,evict --dir-name=leaked');
+  for (const path of await library.call('list', ['lost+found/leaked'])) {
+    const stamps = (await library.read([path])).flatMap((data) => (data ? stampsIn(data) : []));
+    const text = `${path} holds the writes [${stamps}]`;
+    world.log(text);
+    if (stamps.some((stamp) => !strandedStamps.has(stamp))) throw new Violation('lost space', `${text}, which did not all follow a removal`);
+  }
+  await library.call('removeAll', []);
 }

@@ -6,12 +6,15 @@ export interface Condition {
   endMs: number;
 }
 
-export const ANY_ERROR = /./;
 export const NO_SPACE = /NOSPACE|ENOSPC|no space|InsufficientStorage|StorageFull/i;
+const FILE_CALL = /\w+ (read|replace|overwrite|truncate|remove|hold) /;
+const UNAVAILABLE = /DER_(?!INVAL|NO_PERM|EXIST|PROTO|MISC)|\bE(IO|TIMEDOUT|HOSTUNREACH|AGAIN|BUSY|STALE)\b|error -116|status 503/;
+/** Any error of a command or a log. A call on a file has to say that storage is unavailable, and not blame its caller. */
+export const SERVER_FAULT = new RegExp(`^(?!${FILE_CALL.source})|${UNAVAILABLE.source}`);
 /** A buffered change reports its error later, and a client takes a moment to notice that a fault has ended. */
 const AFTERMATH_MS = 5000;
 /** Nothing explains these. */
-const BUG = /AssertionError|TypeError|RangeError|ReferenceError|SIGSEGV|SIGABRT|SIGBUS/;
+const BUG = /AssertionError|TypeError|RangeError|ReferenceError|SystemError|SIGSEGV|SIGABRT|SIGBUS/;
 
 export class Conditions {
   private readonly all: Condition[] = [];

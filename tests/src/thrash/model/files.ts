@@ -52,6 +52,12 @@ export function treeOf(file: ModelFile, data: Uint8Array | undefined): Tree {
   return new Map(HALVES.map((half) => [`${file.path}#${half}`, rangeOf(half)]));
 }
 
+/** The writes that have left words in `data`. */
+export function stampsIn(data: Uint8Array): number[] {
+  const words = new Int32Array(new Uint8Array(data).buffer, 0, Math.floor(data.length / WORD_BYTES));
+  return [...new Set(words.map((word, i) => (word === 0 ? UNWRITTEN : word ^ maskOf(i))))].filter((stamp) => stamp !== UNWRITTEN);
+}
+
 /** Its top bit is set, so no written word is zero. */
 function maskOf(position: number): number {
   return Math.imul(position, 0x9e3779b1) | (1 << 31);

@@ -3,6 +3,8 @@ export type Property =
 
 /** A broken property. No fault excuses it. */
 export class Violation extends Error {
+  readonly foundAt = Date.now();
+
   constructor(
     readonly property: Property,
     message: string,

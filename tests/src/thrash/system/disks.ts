@@ -1,5 +1,5 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { mkdirSync, rmSync, symlinkSync } from 'node:fs';
+import { lstatSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { LoopDevice } from '@daos/gurt/testing';
@@ -31,6 +31,13 @@ export class Slot {
     this.plugged = disk;
     rmSync(this.path, { force: true });
     if (disk !== undefined) symlinkSync(typeof disk === 'string' ? disk : disk.path, this.path);
+  }
+
+  /** The format of an earlier release replaces the link with a directory. */
+  relink(): void {
+    if (typeof this.intact !== 'string' || !lstatSync(this.path).isDirectory()) return;
+    renameSync(this.path, this.intact);
+    this.plug(this.intact);
   }
 
   /** For when the engine serves from the disk that is plugged in. */

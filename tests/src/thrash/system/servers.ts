@@ -56,6 +56,7 @@ export class Servers {
     await programs.run(`daos container create tank home --type=POSIX ${containerOptions(this.configuration)}`);
     if (this.earlier) {
       await this.earlier.stop();
+      for (const slot of this.disks.slots.flat()) slot.relink();
       await local.start();
     }
     this.client = new ControlClient(await loadControlConfig(local.controlConfig));

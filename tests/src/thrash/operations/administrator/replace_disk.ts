@@ -1,6 +1,6 @@
 import { randomUUID } from 'node:crypto';
 
-import { ANY_ERROR } from '../../model/conditions.js';
+import { SERVER_FAULT } from '../../model/conditions.js';
 import { replaceWith, slotOf } from '../../system/repair.js';
 import type { Operation } from '../operation.js';
 
@@ -13,7 +13,7 @@ export const replaceDisk: Operation = {
     const { disks } = world.servers;
     const { redundancy, deviceClass } = world.configuration;
     const device = step.pick(world.devices);
-    world.conditions.begin(ANY_ERROR);
+    world.conditions.begin(SERVER_FAULT);
     await world.run(`dmg storage set nvme-faulty --force --host ${device.host} --uuid ${device.uuid}`);
     await step.linger();
     const slot = slotOf(world, device);

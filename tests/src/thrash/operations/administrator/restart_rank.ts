@@ -1,4 +1,4 @@
-import { ANY_ERROR } from '../../model/conditions.js';
+import { SERVER_FAULT } from '../../model/conditions.js';
 import type { Operation } from '../operation.js';
 
 export const restartRank: Operation = {
@@ -6,7 +6,7 @@ export const restartRank: Operation = {
   role: 'administrator',
   async run(world, step) {
     const ranks = `--ranks=${step.random.below(world.configuration.ranks)}`;
-    world.conditions.begin(ANY_ERROR);
+    world.conditions.begin(SERVER_FAULT);
     await step.command(`dmg system stop ${ranks}`);
     await step.linger();
     await step.command(`dmg system start ${ranks}`);

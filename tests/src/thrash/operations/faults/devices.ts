@@ -1,4 +1,4 @@
-import { ANY_ERROR } from '../../model/conditions.js';
+import { SERVER_FAULT } from '../../model/conditions.js';
 import type { Disk, Slot } from '../../system/disks.js';
 import { slotOf } from '../../system/repair.js';
 import type { World } from '../../world.js';
@@ -8,7 +8,7 @@ import type { Step } from '../step.js';
 function deviceFault(name: string, strike: (world: World, slot: Slot, rank: number, step: Step) => Promise<void>): Operation {
   async function run(world: World, step: Step): Promise<void> {
     const device = step.pick(world.devices);
-    world.conditions.begin(ANY_ERROR);
+    world.conditions.begin(SERVER_FAULT);
     world.log(`${name}: ${device.path}, device ${device.uuid} of rank ${device.rank}`);
     await strike(world, slotOf(world, device), device.rank, step);
   }

@@ -1,4 +1,4 @@
-import { ANY_ERROR } from '../../model/conditions.js';
+import { SERVER_FAULT } from '../../model/conditions.js';
 import type { Operation } from '../operation.js';
 
 /** Kills one or two servers with their engines. */
@@ -7,7 +7,7 @@ export const killHost: Operation = {
   role: 'fault',
   async run(world, step) {
     const { hasServerPerRank, ranks } = world.configuration;
-    world.conditions.begin(ANY_ERROR);
+    world.conditions.begin(SERVER_FAULT);
     for (let count = step.pick([1, 2]); count > 0; count--) {
       const server = step.random.below(hasServerPerRank ? ranks : 1);
       world.log(`SIGKILL for server ${server} and its engines`);

@@ -1,4 +1,4 @@
-import { ANY_ERROR } from '../../model/conditions.js';
+import { SERVER_FAULT } from '../../model/conditions.js';
 import { sendSignal } from '../../system/programs.js';
 import type { World } from '../../world.js';
 import type { Operation } from '../operation.js';
@@ -13,7 +13,7 @@ interface Victim {
 function daemons({ servers: { local } }: World): Victim[] {
   const engines = local.enginePids().map((pid) => ({ name: 'daos_engine', pid }));
   const running = local.processes().filter(({ isRunning }) => isRunning);
-  return [...engines, ...running].map(({ name, pid }) => ({ name, pid, explains: ANY_ERROR }));
+  return [...engines, ...running].map(({ name, pid }) => ({ name, pid, explains: SERVER_FAULT }));
 }
 
 /** The failure of a client explains only its own errors. */

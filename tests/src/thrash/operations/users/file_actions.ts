@@ -27,6 +27,7 @@ export class FileActions {
       this.saw(treeWith(file, ABSENT), startMs);
       return false;
     });
+    if (mode !== 'replace') this.wroteInPlace(stamp, startMs);
   }
 
   async remove(): Promise<void> {
@@ -46,9 +47,9 @@ export class FileActions {
     world.contents.observe({ what: access.name, files, startMs, endMs: world.nowMs() });
   }
 
-  wroteInPlace(openedMs: number): void {
+  wroteInPlace(stamp: number, openedMs: number): void {
     const { world, file } = this;
-    if (world.conditions.explain(`${file.path} ESTALE`, openedMs, world.nowMs())) world.strandedWrites++;
+    if (world.conditions.explain(`${file.path} ESTALE`, openedMs, world.nowMs())) world.strandedStamps.add(stamp);
   }
 
   /** `call` returns whether it has changed the file. */
@@ -66,8 +67,7 @@ export class FileActions {
       outcome = (await call()) && (this.syncs || !access.buffers) ? 'stored' : 'buffered';
     });
     end(outcome);
-    if (endUnlink) endUnlink();
-    else this.wroteInPlace(startMs);
+    endUnlink?.();
     world.log(`${access.name} ${what} ${textOf(files)} since ${startMs.toFixed(0)}: ${outcome}`);
   }
 }

@@ -22,7 +22,7 @@ export const openFile: Operation = {
         const stamp = world.nextStamp();
         world.log(`${mount.name} writes ${stamp} to the open file ${file.path}`);
         const end = world.contents.begin(`a write to an open file by ${mount.name}`, treeWith(file, stamp));
-        actions.wroteInPlace(startMs);
+        actions.wroteInPlace(stamp, startMs);
         await mount.call('writeHeld', [bytesOf(file, stamp)]);
         end('buffered');
       } finally {
