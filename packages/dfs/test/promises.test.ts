@@ -2,6 +2,9 @@ import type * as NodeFsPromises from 'node:fs/promises';
 import { text } from 'node:stream/consumers';
 import { pipeline } from 'node:stream/promises';
 
+import { DaosError } from '@daos/common';
+import { jest } from '@jest/globals';
+
 import { dfsMount, dfsPromises, type DfsPromises } from '../src/index.js';
 import type { FsFileHandle } from '../src/promises/file_handle.js';
 import { fakeMount, treeOf } from './fake_mount.js';
@@ -161,6 +164,18 @@ describe('a container in the shape of fs.promises', () => {
     // The other file, and the table that records it.
     expect(mount.container.liveObjects()).toBe(unused + 2);
     await mount.dfs.umount();
+    expect(mount.container.liveObjects()).toBe(unused);
+  });
+
+  it('frees an unlinked file later if that fails at its last close', async () => {
+    const unused = mount.container.liveObjects();
+    const file = await fs.open('/f', 'w');
+    await file.write('x');
+    await fs.unlink('/f');
+    jest.spyOn(mount.container, 'runTx').mockRejectedValueOnce(new DaosError('RF', 'unhealthy'));
+    await file.close();
+    expect(mount.container.liveObjects()).toBe(unused + 2);
+    await mount.dfs.fs.orphans.reap();
     expect(mount.container.liveObjects()).toBe(unused);
   });
 

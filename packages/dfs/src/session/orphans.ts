@@ -36,6 +36,8 @@ export class Orphans {
   /** The session under which each of this client's orphans is recorded. */
   private readonly owners = new Map<string, string>();
   private readonly holds = new Map<string, { count: number; mayBeOrphan: boolean }>();
+  /** By file: the records that `free` has failed to remove. */
+  private readonly unfreed = new Map<string, Omit<OrphanRecord, 'session'>>();
   private opened: DaosObject | undefined;
   private timer: NodeJS.Timeout | undefined;
   private reaping: Promise<void> | undefined;
@@ -96,9 +98,11 @@ export class Orphans {
 
   /** Unless the file is known to have no other owner, the record decides: the outcome of a commit can be unknown. Never rejects. */
   async free(oid: ObjectId, isUnowned: boolean): Promise<void> {
-    await this.freeAt(this.placeOf(oid), oid, isUnowned).catch((error: unknown) =>
-      log.warn(`an unlinked file will be freed only after this session has ended: ${errorMessage(error)}`),
-    );
+    const place = this.placeOf(oid);
+    await this.freeAt(place, oid, isUnowned).catch((error: unknown) => {
+      log.warn(`an unlinked file will be freed later: ${errorMessage(error)}`);
+      this.unfreed.set(objectIdToString(oid), { place, oid });
+    });
     this.forget(oid);
   }
 
@@ -126,6 +130,10 @@ export class Orphans {
     for await (const { place, session, oid } of this.list()) {
       if (!verdicts.has(session)) verdicts.set(session, await this.fs.session.isAlive(session));
       if (!verdicts.get(session)) await this.freeAt(place, oid, false);
+    }
+    for (const [file, { place, oid }] of this.unfreed) {
+      if (!this.isHeld(oid)) await this.freeAt(place, oid, false);
+      this.unfreed.delete(file);
     }
   }
 

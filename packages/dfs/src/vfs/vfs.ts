@@ -13,12 +13,13 @@ import { Data, VfsFile } from './ops/data.js';
 import { listDirectory, prefetch } from './ops/listing.js';
 import { Names, checkName, type RenameMode } from './ops/names.js';
 import { Removals } from './ops/removals.js';
+import { canPass } from './store/persist.js';
 import { reach } from './store/reach.js';
 import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, Unstored, VfsOptions, WriteMode } from './types.js';
 import type { View } from './view.js';
 
-/** The interval at which a change that no program could repeat is tried again during a rollback. */
+/** The interval at which a change that no program could repeat is tried again. */
 const BUSY_RETRY_MS = 500;
 
 /**
@@ -423,13 +424,13 @@ export class Vfs {
       if (node.state === 'orphan' && node.openCount === 0) change.free(node);
       return () => undefined;
     });
-    return freeing?.catch((error: unknown) => {
-      if (!isDfsError(error, 'EBUSY') && !(error instanceof RolledBack)) throw error;
+    return freeing?.catch(async (error: unknown) => {
+      if (!(error instanceof RolledBack) && !(await canPass(this.options.store, error))) throw error;
       this.freeLater(node);
     });
   }
 
-  /** After any failure but a rollback, the orphan stays until the session ends. */
+  /** After a failure that cannot pass, the orphan stays until the session ends. */
   private freeLater(node: Node): void {
     this.options.clock.setTimer(BUSY_RETRY_MS, () => {
       if (!this.isClosed && !this.context.cache.isEvicted(node)) void Promise.resolve(this.freeIfOrphan(node)).catch(() => undefined);

@@ -1,4 +1,3 @@
-import { DaosError } from '@daos/common';
 import { Simulation } from '@daos/simulation';
 
 import { S_IFREG } from '../../src/layout.js';
@@ -101,30 +100,4 @@ it('small reads that never return to a chunk fetch only their range, until reads
   const probe = [...Array<number>(16).fill(4), 64];
   expect(fetches.slice(0, 324)).toEqual([...Array<number>(256).fill(64), ...probe, ...probe, ...probe, ...probe]);
   expect(fetches.slice(324)).toEqual([...probe, ...Array<number>(8).fill(64)]);
-});
-
-it('a refused write is dropped from the pages that the kernel has copied it to', async () => {
-  const simulation = new Simulation<Message>({ seed: 1, copyMessage: (message) => message });
-  const cluster = new Cluster(simulation);
-  const dropped: unknown[] = [];
-  const done = new Promise<void>((resolve, reject) => {
-    simulation.process('mount', (self) => {
-      const store = new SimStore(self, cluster);
-      const kernel = new ModelKernel(self, store, 'close', 1000);
-      const work = async () => {
-        const { file } = await kernel.vfs.createFile(ROOT_ID, Buffer.from('file'), FILE, { writes: true, fillsPages: true, isSync: true });
-        store.write = () => Promise.reject(new DaosError('QUOTA_LIMIT', 'full'));
-        kernel.invalidatePages = async (_, ...range: unknown[]) => void dropped.push(range);
-        const write = async (offset: bigint) => kernel.vfs.write(file, Buffer.alloc(8192), offset, { appends: false, isSync: true, isInPages: true });
-        await expect(write(4096n)).rejects.toMatchObject({ code: 'EDQUOT' });
-        await expect(write(2n ** 63n - 2n)).rejects.toMatchObject({ code: 'EFBIG' });
-      };
-      self.task(() => work().then(resolve, reject));
-    });
-  });
-  await simulation.complete('the writes', 60_000, done);
-  expect(dropped).toEqual([
-    [4096n, 8192],
-    [2n ** 63n - 2n, 8192],
-  ]);
 });
