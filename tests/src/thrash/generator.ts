@@ -18,6 +18,7 @@ const COUNTS: readonly (readonly [Role, readonly number[]])[] = [
 ];
 /** Of so many random operations, the one that has met the round's others least often joins it. */
 const CANDIDATES = 3;
+const RISKY_WEIGHT = 3;
 const START_MS = { min: 2000, spread: 4000 };
 
 export interface GeneratorOptions {
@@ -75,7 +76,7 @@ function roundOf(
 ): PlannedStep[] {
   const possible = OPERATIONS.filter((operation) => operation.applies?.(configuration) !== false);
   const chosen = possible.filter((operation) => required.includes(operation) || (index === 0 && operation.isInFirstRound));
-  const novelty = ({ name }: Operation): number => chosen.reduce((sum, other) => sum + 1 / (1 + coverage.countOf(name, other.name)), 0);
+  const novelty = ({ name, isRisky }: Operation): number => chosen.reduce((sum, other) => sum + (isRisky ? RISKY_WEIGHT : 1) / (1 + coverage.countOf(name, other.name)), 0);
   for (const [role, counts] of COUNTS) {
     for (let missing = pick(random, counts) - chosen.filter((one) => one.role === role).length; missing > 0; missing--) {
       const mayBreakDevice = !chosen.some(({ breaksDevice }) => breaksDevice);

@@ -60,6 +60,8 @@ export class FileCalls {
 
   /** Keeps a file open until `release`. False if it does not exist. */
   async hold(path: string): Promise<boolean> {
+    // The last one is still open if its mount was killed.
+    await this.release().catch(() => undefined);
     this.held = await unlessAbsent(this.fs.open(join(this.root, path), 'r+'));
     return this.held !== undefined;
   }

@@ -5,8 +5,10 @@ import { Violation } from '../model/violation.js';
 import type { World } from '../world.js';
 import { tidy } from './data.js';
 
-/** Sessions expire within a minute, and old versions stay for 20 s. */
-const RECLAIM_MS_MAX = 120_000;
+/** Until then, the checker may find the unlinked files of a dead client. */
+const EXPIRY_MS_MAX = 60_000;
+/** Old versions stay for 20 s. */
+const RECLAIM_MS_MAX = 90_000;
 /** Of a target: its header, and S3's keys. */
 const USED_BYTES_MAX = 16_384n;
 
@@ -16,7 +18,6 @@ export async function checkSpaceReturns(world: World): Promise<void> {
   world.standby = undefined;
   await tidy(world);
   await world.library.call('removeAll', []);
-  if (world.strandedStamps.size > 0) await freeStranded(world);
   const expectEmpty = async (): Promise<void> => {
     const { tiers, totalTargets } = await world.servers.pool();
     const data = tiers?.at(-1);
@@ -24,6 +25,7 @@ export async function checkSpaceReturns(world: World): Promise<void> {
     if (usedBytes === undefined || usedBytes > USED_BYTES_MAX * BigInt(totalTargets))
       throw new Error(`${usedBytes} bytes of the data tier are in use, although all files and snapshots are deleted`);
   };
+  await world.eventually(EXPIRY_MS_MAX, expectEmpty).catch(() => freeStranded(world));
   await world.eventually(RECLAIM_MS_MAX, expectEmpty).catch(async (error: unknown) => {
     const leaks = await world.run('daos filesystem check tank home --flags=print,evict').catch(errorMessage);
     throw new Violation('lost space', `${errorMessage(error)}: ${leaks}`);

@@ -13,6 +13,8 @@ export interface Operation {
   readonly breaksDevice?: boolean;
   /** It needs each engine's metadata on a file system of its own. */
   readonly fillsDisk?: boolean;
+  /** It replaces stored data, so a fault near it loses some. Plans have it more often. */
+  readonly isRisky?: boolean;
   readonly isInFirstRound?: boolean;
   readonly applies?: (configuration: Configuration) => boolean;
   /** Its errors are violations, unless a condition explains them. */

@@ -8,6 +8,7 @@ import type { Operation } from '../operation.js';
 export const replaceDisk: Operation = {
   name: 'replaceDisk',
   role: 'administrator',
+  isRisky: true,
   breaksDevice: true,
   async run(world, step) {
     const { disks } = world.servers;

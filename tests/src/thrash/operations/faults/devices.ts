@@ -57,6 +57,6 @@ const failingDisk = deviceFault('failingDisk', async (world, slot, rank, step) =
 
 export const deviceFaults: readonly Operation[] = [
   missingDisk,
-  staleDisk,
+  { ...staleDisk, isRisky: true },
   { ...failingDisk, applies: ({ deviceClass }) => deviceClass === 'kdev' },
 ];

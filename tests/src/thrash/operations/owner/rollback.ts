@@ -2,11 +2,12 @@ import { Interrupted } from '../../system/programs.js';
 import type { Operation } from '../operation.js';
 
 /** What the manual says that running clients get. A file that is being created vanishes. */
-const SIDE_EFFECTS = /BUSY|STALE|error -116|EIO|ENOENT|NO_HDL|status 503|read-only|rolled back|no such file/i;
+const SIDE_EFFECTS = /BUSY|STALE|error -116|EIO|ENOENT|NO_HDL|evicted|status 503|read-only|rolled back|no such file/i;
 
 export const rollback: Operation = {
   name: 'rollback',
   role: 'owner',
+  isRisky: true,
   async run(world, step) {
     const { name, files } = step.pick(world.snapshots);
     const endEffects = world.conditions.begin(SIDE_EFFECTS);
