@@ -11,12 +11,13 @@ import { WORKSPACE } from '../commands.js';
 import { mountObstacle } from '../mounts.js';
 import { Coverage } from './coverage.js';
 import { generatePlan } from './generator.js';
+import { firstOfEachKind } from './model/violation.js';
 import { OPERATIONS } from './operations/index.js';
 import { USAGE, parseOptions, type Options } from './options.js';
 import { planText, shorten, type Plan } from './plan.js';
 import { runPlan, type RunResult } from './run_plan.js';
 
-const VIOLATIONS_SHOWN_MAX = 8;
+const VIOLATIONS_SHOWN_MAX = 20;
 const MINUTE_MS = 60_000;
 
 const startedAt = Date.now();
@@ -42,7 +43,7 @@ async function run(plan: Plan, options: Options): Promise<RunResult> {
   console.log(
     `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${calls.succeeded} calls, ${calls.failed} errors`,
   );
-  for (const { property, message, foundAt } of violations.slice(0, VIOLATIONS_SHOWN_MAX)) console.log(`  ${property} at ${elapsed(foundAt)}: ${message}`);
+  for (const { property, message, foundAt } of firstOfEachKind(violations).slice(0, VIOLATIONS_SHOWN_MAX)) console.log(`  ${property} at ${elapsed(foundAt)}: ${message}`);
   const checkout = options.checkout === WORKSPACE ? '' : ` --checkout ${options.checkout}`;
   if (keptIn !== undefined) console.log(`  every step: ${keptIn}/steps.log\n  npm run thrash -- --replay ${keptIn}/plan.json${checkout}`);
   return result;

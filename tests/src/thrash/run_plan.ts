@@ -35,12 +35,13 @@ export interface RunResult {
   readonly keptIn: string | undefined;
 }
 
-/** Runs a plan on a new system, until the end of the first round with a violation. */
+/** Runs a plan on a new system, for as long as that recovers: one frequent fault must not hide the others. */
 export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, signal }: RunSettings): Promise<RunResult> {
   const world = new World(mkdtempSync(join(tmpdir(), 'daos-thrash-')), checkout, whole.configuration);
   const plan: Plan = { ...whole, rounds: [] };
   const interrupted = once(signal, 'abort');
-  const goesOn = (): boolean => world.violations.length === 0 && !signal.aborted;
+  let isBroken = false;
+  const goesOn = (): boolean => !isBroken && !signal.aborted;
   const logs = new Logs(world);
   const phase = async (name: string, work: () => Promise<void>): Promise<void> => {
     const limit = async (): Promise<void> => {
@@ -48,9 +49,10 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
       throw new Violation('hang', `${name} has not ended`);
     };
     world.log(`== ${name}`);
-    await Promise.race([work(), limit(), interrupted]).catch((error: unknown) =>
-      world.report(error instanceof Violation ? error : new Violation('unexplained error', `${name}: ${String(error)}`)),
-    );
+    await Promise.race([work(), limit(), interrupted]).catch((error: unknown) => {
+      isBroken = true;
+      world.report(error instanceof Violation ? error : new Violation('unexplained error', `${name}: ${String(error)}`));
+    });
     if (existsSync(world.servers.local.folder.logDir)) logs.check();
   };
   try {
@@ -62,7 +64,7 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
       if (!goesOn() || (plan.rounds.length > 0 && Date.now() > endsAt)) break;
       await phase(`round ${plan.rounds.push(round)}`, () => runRound(world, round, coverage));
     }
-    if (goesOn()) await phase('the deletion of all data', () => checkSpaceReturns(world));
+    if (goesOn() && world.violations.length === 0) await phase('the deletion of all data', () => checkSpaceReturns(world));
     const violations = [...world.violations];
     return { plan, violations, calls: world.calls, keptIn: violations.length > 0 ? keep(world, plan, dir) : undefined };
   } finally {
