@@ -14,7 +14,7 @@ import {
   type ControlLog,
 } from '@daos/control';
 
-import { faultWrongSystem } from '../faults.js';
+import { FAULT_POOL_LOCKED, faultWrongSystem } from '../faults.js';
 import { componentOfCommonName, isBetweenServers, mayCall } from './authorization.js';
 import type { LocalCallers } from './local_caller.js';
 import { hostOfPeer, type ServerHosts } from './server_hosts.js';
@@ -84,10 +84,10 @@ export async function runUnary<Req, Resp>(
   }
 }
 
-/** Clients ask again and again while the service starts, and any server for the way to its leader. */
+/** Clients ask again and again while the service starts or a pool is locked, and any server for the way to its leader. */
 function isNoNews(error: unknown): boolean {
   const isRedirect = error instanceof NotLeaderError || error instanceof NotReplicaError;
-  return isRedirect || isUnavailable(error) || isUninitialized(error) || isFault(error, FAULT_ROLLED_BACK);
+  return isRedirect || isUnavailable(error) || isUninitialized(error) || isFault(error, FAULT_ROLLED_BACK, FAULT_POOL_LOCKED);
 }
 
 /** The component that the certificate names. Refuses one that may not call `path`. */

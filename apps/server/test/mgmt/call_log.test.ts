@@ -1,0 +1,16 @@
+import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
+
+import { faultPoolLocked } from '../../src/faults.js';
+import { runUnary, type ChainOptions } from '../../src/grpc/chain.js';
+
+it.each([
+  ['a locked pool, which its caller waits for,', 'debug', faultPoolLocked('tank', '1', 'noon')],
+  ['another failure', 'error', new Error('broken')],
+])('%s is logged as %s', async (_, level, error) => {
+  const lines: string[] = [];
+  const log = { debug: (line: string) => lines.push(`debug ${line}`), error: (line: string) => lines.push(`error ${line}`) };
+  const call = { getPath: () => '/mgmt.MgmtSvc/PoolEvict', getPeer: () => '', request: { sys: 'daos_server-2.9.100' }, metadata: new Metadata(), getDeadline: () => Infinity, on() {}, once() {} };
+  const options = { systemName: 'daos_server', secure: false, self: { major: 2, minor: 9, patch: 100 }, log } as unknown as ChainOptions;
+  await runUnary(call as unknown as ServerUnaryCall<object, object>, () => Promise.reject(error), options, () => new Metadata());
+  expect(lines).toEqual([expect.stringMatching(`^${level} .*(is locked|broken)`)]);
+});
