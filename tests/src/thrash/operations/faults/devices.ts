@@ -1,9 +1,11 @@
 import { SERVER_FAULT } from '../../model/conditions.js';
+import { FILES } from '../../model/files.js';
 import type { Disk, Slot } from '../../system/disks.js';
 import { slotOf } from '../../system/repair.js';
 import type { World } from '../../world.js';
 import type { Operation } from '../operation.js';
 import type { Step } from '../step.js';
+import { FileActions } from '../users/file_actions.js';
 
 function deviceFault(name: string, strike: (world: World, slot: Slot, rank: number, step: Step) => Promise<void>): Operation {
   async function run(world: World, step: Step): Promise<void> {
@@ -33,6 +35,8 @@ const missingDisk = deviceFault('missingDisk', async (world, slot, rank, step) =
 const staleDisk = deviceFault('staleDisk', async (world, slot, rank, step) => {
   const { servers } = world;
   const image = servers.frozen(() => servers.disks.copy(slot.intact));
+  // Users may write nothing to this disk meanwhile, or overwrite it before the check.
+  for (const file of FILES.filter(() => step.oneIn(2))) await new FileActions(world, world.library, file).write('replace');
   await step.linger();
   await restartWith(world, slot, rank, image);
 });
