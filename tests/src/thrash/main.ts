@@ -2,6 +2,7 @@
 import { setMaxListeners } from 'node:events';
 import { mkdirSync } from 'node:fs';
 import { join } from 'node:path';
+import { inspect } from 'node:util';
 
 import { isProviderUsable } from '@daos/cart/internal';
 import { errorMessage } from '@daos/gurt';
@@ -14,7 +15,7 @@ import { generatePlan } from './generator.js';
 import { firstOfEachKind } from './model/violation.js';
 import { OPERATIONS } from './operations/index.js';
 import { USAGE, parseOptions, type Options } from './options.js';
-import { planText, shorten, type Plan } from './plan.js';
+import { isRecurrence, planText, shorten, type Plan } from './plan.js';
 import { runPlan, type RunResult } from './run_plan.js';
 
 const VIOLATIONS_SHOWN_MAX = 20;
@@ -25,40 +26,56 @@ const interruption = new AbortController();
 const { signal } = interruption;
 const covered = new Coverage();
 const results: RunResult[] = [];
+let hasGivenUp = false;
 
+const failedCount = (): number => results.filter(({ violations }) => violations.length > 0).length;
 const pairsOf = ({ dir }: Options): string => join(dir, 'pairs.json');
 const endOf = ({ minutes }: Options): number => startedAt + minutes * MINUTE_MS;
 const hasTime = (options: Options): boolean => !signal.aborted && Date.now() < endOf(options);
 const elapsed = (until = Date.now()): string => `${((until - startedAt) / MINUTE_MS).toFixed(1)} minutes`;
 
+/** Ends the run as Ctrl-C does: a crash would leave mounts and loop devices behind. */
+function giveUp(error: unknown): void {
+  console.error(`thrash: ${errorMessage(error)}`);
+  hasGivenUp = true;
+  interruption.abort();
+}
+
 async function run(plan: Plan, options: Options): Promise<RunResult> {
   const coverage = new Coverage();
   console.log(planText(plan));
-  const result = await runPlan(plan, { ...options, coverage, signal, endsAt: options.plan ? Infinity : endOf(options) });
+  const result = await runPlan(plan, { ...options, coverage, signal, giveUp, endsAt: options.plan ? Infinity : endOf(options) });
   const { violations, keptIn, calls } = result;
   covered.add(coverage);
-  await Coverage.read(pairsOf(options)).add(coverage).write(pairsOf(options));
   results.push(result);
-  const verdict = keptIn === undefined ? (signal.aborted ? 'was interrupted' : 'passed') : 'FAILED';
+  const verdict = violations.length === 0 ? (signal.aborted ? 'was interrupted' : 'passed') : 'FAILED';
   console.log(
     `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${calls.succeeded} calls, ${calls.failed} errors`,
   );
-  for (const { property, message, foundAt } of firstOfEachKind(violations).slice(0, VIOLATIONS_SHOWN_MAX)) console.log(`  ${property} at ${elapsed(foundAt)}: ${message}`);
+  for (const { property, message, foundAt } of firstOfEachKind(violations).slice(0, VIOLATIONS_SHOWN_MAX))
+    console.log(`  ${property} at ${elapsed(foundAt)}: ${message}`);
   const checkout = options.checkout === WORKSPACE ? '' : ` --checkout ${options.checkout}`;
   if (keptIn !== undefined) console.log(`  every step: ${keptIn}/steps.log\n  npm run thrash -- --replay ${keptIn}/plan.json${checkout}`);
+  await Coverage.read(pairsOf(options)).add(coverage).write(pairsOf(options));
   return result;
 }
 
 async function replay(plan: Plan, options: Options): Promise<void> {
   let shortest = await run(plan, options);
-  const property = shortest.violations[0]?.property;
-  if (!options.shortens || property === undefined) return;
+  if (!options.shortens) return;
+  const [wanted] = shortest.violations;
+  if (!wanted) return console.log('The plan has not failed, so there is nothing to shorten. A race may need several tries.');
+  console.log(`Shortening while this recurs: ${wanted.property}: ${wanted.message}`);
+  let isComplete = true;
   await shorten(shortest.plan, async (candidate) => {
     const result = hasTime(options) ? await run(candidate, options) : undefined;
-    if (result?.violations.some((violation) => violation.property === property)) shortest = result;
+    if (!result || signal.aborted) isComplete = false;
+    if (result?.keptIn !== undefined && result.violations.some((found) => isRecurrence(wanted, found))) shortest = result;
     return shortest === result;
   });
+  if (shortest.keptIn === undefined) return;
   console.log(`The shortest plan that failed is ${shortest.keptIn}/plan.json:\n${planText(shortest.plan)}`);
+  if (!isComplete) console.log('Not every removal was tried: to continue, give that plan to --shorten.');
 }
 
 async function explore(options: Options): Promise<void> {
@@ -68,31 +85,28 @@ async function explore(options: Options): Promise<void> {
   while (hasTime(options));
   const pairsAmong = (count: number): number => (count * (count - 1)) / 2;
   const possible = pairsAmong(OPERATIONS.length) - pairsAmong(OPERATIONS.filter(({ breaksDevice }) => breaksDevice).length);
-  console.log(`${results.length} seeds in ${elapsed()}, of which ${results.filter(({ keptIn }) => keptIn).length} failed`);
+  console.log(`${results.length} seeds in ${elapsed()}, of which ${failedCount()} failed`);
   console.log(
     `Of ${possible} pairs of operations, ${covered.pairCount} overlapped; ${Coverage.read(pairsOf(options)).pairCount} in all runs`,
   );
 }
 
-async function main(): Promise<number> {
+async function main(): Promise<void> {
   const options = parseOptions(process.argv.slice(2));
   if (!options) {
     console.log(USAGE);
-    return 0;
+    return;
   }
   const obstacle = HAS_LOOP_DEVICES ? mountObstacle() : 'it needs root and loop devices';
   if (obstacle !== undefined) throw new Error(`cannot run here: ${obstacle}`);
   mkdirSync(options.dir, { recursive: true });
   setMaxListeners(0);
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interruption.abort());
+  for (const output of [process.stdout, process.stderr]) output.on('error', () => interruption.abort());
+  process.on('uncaughtException', (error) => giveUp(inspect(error)));
   await (options.plan ? replay(options.plan, options) : explore(options));
-  return results.some(({ keptIn }) => keptIn) ? 1 : signal.aborted ? 130 : 0;
 }
 
+await main().catch(giveUp);
 // Calls to a system that is gone may still be retrying.
-process.exit(
-  await main().catch((error: unknown) => {
-    console.error(`thrash: ${errorMessage(error)}`);
-    return 2;
-  }),
-);
+process.exit(failedCount() > 0 ? 1 : hasGivenUp ? 2 : signal.aborted ? 130 : 0);

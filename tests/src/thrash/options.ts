@@ -9,7 +9,7 @@ import { z } from 'zod';
 import { WORKSPACE } from '../commands.js';
 import { operationNamed } from './operations/index.js';
 import type { Operation } from './operations/operation.js';
-import { PLAN, isSetting, type Plan } from './plan.js';
+import { PLAN, isSetting, type Configuration, type Plan, type PlannedStep } from './plan.js';
 
 export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with NAME,...] [--checkout DIR] [--dir DIR]
        npm run thrash -- --replay PLAN [--checkout DIR] [--dir DIR]
@@ -22,7 +22,7 @@ Runs users, commands and faults against each other on real systems, one for each
   --checkout DIR  test the programs of another built checkout
   --dir DIR       keep failures and the counts of pairs there (default: build/thrash)
   --replay PLAN   run the plan.json of a failure again
-  --shorten PLAN  remove its steps while the same property fails`;
+  --shorten PLAN  remove its steps while its first violation recurs`;
 
 const SEED_MAX = 2 ** 31 - 1;
 
@@ -40,9 +40,18 @@ export interface Options {
 /** Undefined for `--help`. Throws a message for the user. */
 export function parseOptions(args: readonly string[]): Options | undefined {
   const text = { type: 'string' } as const;
-  const options = { seed: text, minutes: text, with: text, checkout: text, dir: text, replay: text, shorten: text };
+  const options = {
+    seed: text,
+    minutes: text,
+    with: { ...text, multiple: true } as const,
+    checkout: text,
+    dir: text,
+    replay: text,
+    shorten: text,
+  };
   const { values } = parseArgs({ args: [...args], options: { ...options, help: { type: 'boolean', short: 'h' } } });
   if (values.help) return undefined;
+  for (const [name, value] of Object.entries(values)) if (value === '') throw new Error(`--${name} is empty: give it a value`);
   const planPath = values.replay ?? values.shorten;
   const unused = (['seed', 'with', ...(values.replay === undefined ? [] : (['minutes', 'shorten'] as const))] as const).find(
     (name) => name in values,
@@ -51,7 +60,7 @@ export function parseOptions(args: readonly string[]): Options | undefined {
   const { seed = String(randomInt(SEED_MAX)), minutes = '10' } = values;
   if (!/^\d+$/.test(seed) || Number(seed) > SEED_MAX) throw new Error(`--seed must be a whole number up to ${SEED_MAX}, not "${seed}"`);
   if (!/^\d+(\.\d+)?$/.test(minutes)) throw new Error(`--minutes must be a number, not "${minutes}"`);
-  const words = values.with?.split(',') ?? [];
+  const words = values.with?.flatMap((list) => list.split(',')) ?? [];
   const [settings, required] = [words.filter(isSetting), words.filter((word) => !isSetting(word)).map(operationNamed)];
   if (required.filter(({ breaksDevice }) => breaksDevice).length > 1)
     throw new Error('--with may name only one operation that breaks a device');
@@ -69,11 +78,21 @@ function pathOf(path: string): string {
   return resolve(process.env['INIT_CWD'] ?? '', path);
 }
 
+/** An edited plan must not blame the product for what no seed would do. */
+function checkRound(steps: readonly PlannedStep[], configuration: Configuration): void {
+  for (const { operation, variant } of steps) {
+    const { applies, refused } = operationNamed(operation);
+    if (applies?.(configuration) === false) throw new Error(`${operation} needs another configuration`);
+    if (variant !== 'plain' && !refused) throw new Error(`${operation} cannot be ${variant}, only plain`);
+  }
+  if (steps.filter(({ operation, variant }) => variant !== 'refused' && operationNamed(operation).breaksDevice).length > 1)
+    throw new Error('a round may have only one step that breaks a device');
+}
+
 function readPlan(path: string): Plan {
   try {
     const plan = PLAN.parse(JSON.parse(readFileSync(path, 'utf8')));
-    for (const { operation } of plan.rounds.flat())
-      if (operationNamed(operation).applies?.(plan.configuration) === false) throw new Error(`${operation} needs another configuration`);
+    for (const steps of plan.rounds) checkRound(steps, plan.configuration);
     return plan;
   } catch (cause) {
     const why = cause instanceof z.ZodError ? z.prettifyError(cause) : errorMessage(cause);

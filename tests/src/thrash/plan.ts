@@ -1,5 +1,7 @@
 import { z } from 'zod';
 
+import { firstOfEachKind, type Violation } from './model/violation.js';
+
 const count = z.number().int().nonnegative();
 
 const CONFIGURATION = z.strictObject({
@@ -51,6 +53,13 @@ export function planText({ seed, configuration, rounds }: Plan): string {
     `${operation}${variant === 'plain' ? '' : ` (${variant})`}${atMs > 0 ? ` at ${(atMs / 1000).toFixed(1)} s` : ''}`;
   return [`seed ${seed}: ${settings.join(' ')}`, ...rounds.map((steps, i) => `  round ${i + 1}: ${steps.map(stepText).join(', ')}`)].join(
     '\n',
+  );
+}
+
+/** Unrelated faults cause unexplained errors and log lines, so for these the message counts too. */
+export function isRecurrence(wanted: Violation, found: Violation): boolean {
+  return (
+    found.property === wanted.property && (!wanted.property.startsWith('unexplained') || firstOfEachKind([wanted, found]).length === 1)
   );
 }
 

@@ -3,6 +3,8 @@ import { cpSync, existsSync, mkdtempSync, rmSync, writeFileSync } from 'node:fs'
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { errorMessage } from '@daos/gurt';
+
 import { checkData } from './checks/data.js';
 import { Logs } from './checks/logs.js';
 import { checkSpaceReturns } from './checks/space.js';
@@ -11,6 +13,7 @@ import { Violation } from './model/violation.js';
 import { operationNamed } from './operations/index.js';
 import type { Plan } from './plan.js';
 import { runRound } from './round.js';
+import { releaseBelow, requireSpace } from './system/host.js';
 import { World } from './world.js';
 
 /** Of the start, a round, or the last check. */
@@ -24,6 +27,8 @@ export interface RunSettings {
   /** No round but the first begins after this time. */
   readonly endsAt: number;
   readonly signal: AbortSignal;
+  /** For a failure of the thrasher or its host, which must not hide the violations. */
+  readonly giveUp: (error: unknown) => void;
 }
 
 export interface RunResult {
@@ -36,7 +41,8 @@ export interface RunResult {
 }
 
 /** Runs a plan on a new system, for as long as that recovers: one frequent fault must not hide the others. */
-export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, signal }: RunSettings): Promise<RunResult> {
+export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, signal, giveUp }: RunSettings): Promise<RunResult> {
+  requireSpace(tmpdir(), whole.configuration.ranks);
   const world = new World(mkdtempSync(join(tmpdir(), 'daos-thrash-')), checkout, whole.configuration);
   const plan: Plan = { ...whole, rounds: [] };
   const interrupted = once(signal, 'abort');
@@ -65,10 +71,27 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
       await phase(`round ${plan.rounds.push(round)}`, () => runRound(world, round, coverage));
     }
     if (goesOn() && world.violations.length === 0) await phase('the deletion of all data', () => checkSpaceReturns(world));
-    const violations = [...world.violations];
-    return { plan, violations, calls: world.calls, keptIn: violations.length > 0 ? keep(world, plan, dir) : undefined };
-  } finally {
+  } catch (error) {
+    giveUp(error);
+  }
+  const violations = [...world.violations];
+  let keptIn: string | undefined;
+  try {
+    if (violations.length > 0) keptIn = keep(world, plan, dir);
+  } catch (cause) {
+    giveUp(
+      new Error(`cannot keep the failure in ${dir}: ${errorMessage(cause)}. Choose another --dir. Its plan.json: ${JSON.stringify(plan)}`),
+    );
+  }
+  await remove(world).catch(giveUp);
+  return { plan, violations, calls: world.calls, keptIn };
+}
+
+async function remove(world: World): Promise<void> {
+  try {
     await world.close();
+  } finally {
+    releaseBelow(world.dir);
     rmSync(world.dir, { recursive: true, maxRetries: 5 });
   }
 }

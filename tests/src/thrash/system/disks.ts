@@ -1,10 +1,10 @@
-import { execFileSync, spawnSync } from 'node:child_process';
 import { lstatSync, mkdirSync, renameSync, rmSync, symlinkSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { LoopDevice } from '@daos/gurt/testing';
 
 import type { Configuration } from '../plan.js';
+import { runTool } from './host.js';
 
 const MIB = 2 ** 20;
 const DEVICE_GIB = 1;
@@ -83,23 +83,17 @@ export class Disks {
 
   copy(disk: Disk): Disk {
     const path = this.newPath();
-    execFileSync('cp', ['-a', '--sparse=always', typeof disk === 'string' ? disk : disk.image, path]);
+    runTool('cp', '-a', '--sparse=always', typeof disk === 'string' ? disk : disk.image, path);
     return typeof disk === 'string' ? path : this.attach(path);
   }
 
   mountFileSystem(directory: string): void {
     const { path } = this.attach(this.newPath(), FILE_SYSTEM_BYTES);
-    execFileSync('mkfs.ext4', ['-q', '-m0', '-N4096', '-Elazy_journal_init=1', path]);
+    runTool('mkfs.ext4', '-q', '-m0', '-N4096', '-Elazy_journal_init=1', path);
     mkdirSync(directory, { recursive: true });
-    execFileSync('mount', [path, directory]);
+    runTool('mount', path, directory);
     this.mounted.push(directory);
     rmSync(join(directory, 'lost+found'), { recursive: true });
-  }
-
-  remove(): void {
-    for (const directory of this.mounted) spawnSync('umount', ['--lazy', directory]);
-    for (const loop of this.loops) loop.detach();
-    rmSync(this.dir, { recursive: true });
   }
 
   private newPath(): string {

@@ -109,7 +109,6 @@ export class Servers {
       system?.cancelStart();
       await system?.killAll();
     }
-    this.disks.remove();
   }
 
   private get control(): ControlClient {
