@@ -76,7 +76,8 @@ function roundOf(
 ): PlannedStep[] {
   const possible = OPERATIONS.filter((operation) => operation.applies?.(configuration) !== false);
   const chosen = possible.filter((operation) => required.includes(operation) || (index === 0 && operation.isInFirstRound));
-  const novelty = ({ name, isRisky }: Operation): number => chosen.reduce((sum, other) => sum + (isRisky ? RISKY_WEIGHT : 1) / (1 + coverage.countOf(name, other.name)), 0);
+  const novelty = ({ name, isRisky }: Operation): number =>
+    chosen.reduce((sum, other) => sum + (isRisky ? RISKY_WEIGHT : 1) / (1 + coverage.countOf(name, other.name)), 0);
   for (const [role, counts] of COUNTS) {
     for (let missing = pick(random, counts) - chosen.filter((one) => one.role === role).length; missing > 0; missing--) {
       const mayBreakDevice = !chosen.some(({ breaksDevice }) => breaksDevice);

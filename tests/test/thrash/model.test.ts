@@ -40,7 +40,11 @@ it('a condition explains its own errors until the system has healed, and never a
   expect(['EBUSY', 'EIO'].map((error) => conditions.explain(error, 20, 30))).toEqual([true, false]);
   conditions.begin(SERVER_FAULT);
   expect([conditions.explain('AssertionError', 20, 30), conditions.explain('EIO', 1, 9)]).toEqual([false, false]);
-  expect(['EIO', 'EINVAL', 'ENOENT'].map((code) => conditions.explain(`mount replace hot/1: ${code}`, 20, 30))).toEqual([true, false, false]);
+  expect(['EIO', 'EINVAL', 'ENOENT'].map((code) => conditions.explain(`mount replace hot/1: ${code}`, 20, 30))).toEqual([
+    true,
+    false,
+    false,
+  ]);
   conditions.healed();
   expect([conditions.explain('EIO', 5, 30), conditions.explain('EIO', 20, 30)]).toEqual([true, false]);
 });
@@ -68,7 +72,8 @@ describe('plans', () => {
   });
 
   it('have the operations and settings of --with', () => {
-    const planWith = (words: string) => generatePlan(1, { ...parseOptions(['--with', words]), coverage: new Coverage(), providers: ['ofi+tcp'] });
+    const planWith = (words: string) =>
+      generatePlan(1, { ...parseOptions(['--with', words]), coverage: new Coverage(), providers: ['ofi+tcp'] });
     const { configuration, rounds } = planWith('ranks=4,clone,isPoolOld');
     expect(configuration).toMatchObject({ ranks: 4, isPoolOld: true });
     for (const steps of rounds) expect(steps.map(({ operation }) => operation)).toContain('clone');

@@ -9,8 +9,21 @@ it.each([
 ])('%s is logged as %s', async (_, level, error) => {
   const lines: string[] = [];
   const log = { debug: (line: string) => lines.push(`debug ${line}`), error: (line: string) => lines.push(`error ${line}`) };
-  const call = { getPath: () => '/mgmt.MgmtSvc/PoolEvict', getPeer: () => '', request: { sys: 'daos_server-2.9.100' }, metadata: new Metadata(), getDeadline: () => Infinity, on() {}, once() {} };
+  const call = {
+    getPath: () => '/mgmt.MgmtSvc/PoolEvict',
+    getPeer: () => '',
+    request: { sys: 'daos_server-2.9.100' },
+    metadata: new Metadata(),
+    getDeadline: () => Infinity,
+    on() {},
+    once() {},
+  };
   const options = { systemName: 'daos_server', secure: false, self: { major: 2, minor: 9, patch: 100 }, log } as unknown as ChainOptions;
-  await runUnary(call as unknown as ServerUnaryCall<object, object>, () => Promise.reject(error), options, () => new Metadata());
+  await runUnary(
+    call as unknown as ServerUnaryCall<object, object>,
+    () => Promise.reject(error),
+    options,
+    () => new Metadata(),
+  );
   expect(lines).toEqual([expect.stringMatching(`^${level} .*(is locked|broken)`)]);
 });

@@ -11,7 +11,9 @@ import { SimStore } from './sim_store.js';
 const FILE = { mode: S_IFREG | 0o644, umask: 0, uid: 0, gid: 0 };
 const NAME = Buffer.from('file');
 
-async function withOpenFile(work: (mount: { kernel: ModelKernel; store: SimStore; file: VfsFile; sleep(ms: number): Promise<void> }) => Promise<void>) {
+async function withOpenFile(
+  work: (mount: { kernel: ModelKernel; store: SimStore; file: VfsFile; sleep(ms: number): Promise<void> }) => Promise<void>,
+) {
   const simulation = new Simulation<Message>({ seed: 1, copyMessage: (message) => message });
   const cluster = new Cluster(simulation);
   const done = new Promise<void>((resolve, reject) => {
@@ -33,7 +35,8 @@ it('a refused write is dropped from the pages that the kernel has copied it to',
     const dropped: unknown[] = [];
     store.write = () => Promise.reject(new DaosError('QUOTA_LIMIT', 'full'));
     kernel.invalidatePages = async (_, ...range: unknown[]) => void dropped.push(range);
-    const write = async (offset: bigint) => kernel.vfs.write(file, Buffer.alloc(8192), offset, { appends: false, isSync: true, isInPages: true });
+    const write = async (offset: bigint) =>
+      kernel.vfs.write(file, Buffer.alloc(8192), offset, { appends: false, isSync: true, isInPages: true });
     await expect(write(4096n)).rejects.toMatchObject({ code: 'EDQUOT' });
     await expect(write(2n ** 63n - 2n)).rejects.toMatchObject({ code: 'EFBIG' });
     expect(dropped).toEqual([

@@ -41,7 +41,8 @@ async function freeStranded(world: World): Promise<void> {
     const stamps = (await library.read([path])).flatMap((data) => (data ? stampsIn(data) : []));
     const text = `${path} holds the writes [${stamps}]`;
     world.log(text);
-    if (stamps.some((stamp) => !strandedStamps.has(stamp))) throw new Violation('lost space', `${text}, which did not all follow a removal`);
+    if (stamps.some((stamp) => !strandedStamps.has(stamp)))
+      throw new Violation('lost space', `${text}, which did not all follow a removal`);
   }
   await library.call('removeAll', []);
 }

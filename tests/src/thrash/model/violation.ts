@@ -15,6 +15,11 @@ export class Violation extends Error {
 
 /** Violations are of one kind if their messages differ only in words with digits, such as paths, stamps and IDs. */
 export function firstOfEachKind(violations: readonly Violation[]): Violation[] {
-  const kinds = violations.map(({ message }) => message.split(' ').filter((word) => !/\d/.test(word)).join());
+  const kinds = violations.map(({ message }) =>
+    message
+      .split(' ')
+      .filter((word) => !/\d/.test(word))
+      .join(),
+  );
   return violations.filter((_, i) => kinds.indexOf(kinds[i] ?? '') === i);
 }
