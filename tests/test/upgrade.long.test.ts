@@ -5,6 +5,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Container } from '@daos/client';
 import type { ObjectId } from '@daos/common';
+import { FEATURE_LEVEL } from '@daos/common/internal';
 import { until } from '@daos/gurt/testing';
 import { LocalSystem } from '@daos/local-app';
 
@@ -157,6 +158,9 @@ describe(`a system of three servers of commit ${RECENT_COMMIT}`, () => {
       }
       await writers.finish();
       expect(writers.errors).toEqual([]);
+      expect(await dmg('pool', 'query', 'tank')).toMatch(/Pool upgrade needed.*\n- Feature level 3 adds/);
+      expect(await dmg('pool', 'upgrade', 'tank')).toContain('succeeded');
+      expect(await dmg('-j', 'pool', 'query', 'tank')).toContain(`"feature_level": ${FEATURE_LEVEL},`);
       const logs = (await readdir(system.folder.logDir)).map((name) => readFile(join(system.folder.logDir, name), 'utf8'));
       // The last restart, among new servers, has left the pool instead of holding up its writes.
       expect((await Promise.all(logs)).join()).toMatch(/has left the pool for a planned stop/);

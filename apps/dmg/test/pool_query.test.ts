@@ -126,6 +126,12 @@ describe('dmg pool list', () => {
     expect((await dmg(replies, '-j', 'pool', 'list')).out).toContain(`"shard_upgrade": "${shardUpgrade}"`);
   });
 
+  it('and query show the feature levels that an upgrade adds', async () => {
+    const replies = { ListPools: listed, PoolQuery: pool({ shardUpgrade: 'needed', featureLevel: 3, upgradeFeatureLevel: 4 }) };
+    expect((await dmg(replies, 'pool', 'query', 'p1')).out.match(/Feature level.*/g)).toEqual(['Feature level 4 adds: bounded files']);
+    expect((await dmg(replies, '-j', 'pool', 'list')).out).toMatch(/"feature_level": 3,\s+"upgrade_feature_level": 4/);
+  });
+
   it('shows size and use', async () => {
     expect((await dmg({ ListPools: listed, PoolQuery: pool() }, 'pool', 'ls')).out).toBe(
       'Pool Size   State Used Imbalance Disabled\n---- ----   ----- ---- --------- --------\np1   2.0 GB Ready 31%  0%        0/1\n',

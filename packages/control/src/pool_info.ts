@@ -1,4 +1,5 @@
 import { DaosError } from '@daos/common';
+import { FEATURE_LEVELS } from '@daos/common/internal';
 
 import { poolHealthJson, poolHealthLines, type PoolHealth } from './pool_health.js';
 import type { RankSet } from './rank_set.js';
@@ -65,7 +66,11 @@ export interface PoolInfo {
   readonly deadRanks: RankSet | undefined;
   readonly layoutVersion: number;
   readonly upgradeLayoutVersion: number;
-  /** Of the shards on the targets; the two versions above are those of the pool's metadata. */
+  /** Absent without the space, and from servers before 0.7.0. */
+  readonly featureLevel?: number;
+  /** The level that `dmg pool upgrade` reaches. */
+  readonly upgradeFeatureLevel?: number;
+  /** The state of that upgrade. */
   readonly shardUpgrade?: 'needed' | 'running';
   readonly memFileBytes: bigint;
   readonly mdOnSsd: boolean;
@@ -101,11 +106,17 @@ export function formatPoolQuery(pool: PoolInfo): string {
   if (pool.layoutVersion !== pool.upgradeLayoutVersion && pool.upgradeLayoutVersion !== 0) {
     lines.push(`Pool layout out of date (${pool.layoutVersion} < ${pool.upgradeLayoutVersion}) -- see \`dmg pool upgrade\` for details.`);
   }
-  if (pool.shardUpgrade === 'needed') lines.push(`Pool upgrade needed -- run: dmg pool upgrade ${pool.label || pool.uuid}`);
+  if (pool.shardUpgrade === 'needed')
+    lines.push(`Pool upgrade needed -- run: dmg pool upgrade ${pool.label || pool.uuid}`, ...levelLines(pool));
   if (pool.shardUpgrade === 'running') lines.push('Pool upgrade running -- diff, rollback and incremental backups work once it has ended.');
   lines.push(...healthLines(pool), ...(pool.health ? poolHealthLines(pool.health) : []));
   if (pool.queryParts.includes('space') && pool.tiers) lines.push(...spaceLines(pool, pool.tiers));
   return `${lines.join('\n')}\n`;
+}
+
+function levelLines({ featureLevel = 0, upgradeFeatureLevel = 0 }: PoolInfo): string[] {
+  const missing = FEATURE_LEVELS.filter(({ level }) => level > featureLevel && level <= upgradeFeatureLevel);
+  return missing.map(({ level, enables }) => `- Feature level ${level} adds: ${enables}`);
 }
 
 function healthLines(pool: PoolInfo): string[] {
@@ -167,6 +178,7 @@ export function poolInfoJson(pool: PoolInfo): Record<string, unknown> {
     ...(pool.deadRanks ? { dead_ranks: [...pool.deadRanks] } : {}),
     pool_layout_ver: pool.layoutVersion,
     upgrade_layout_ver: pool.upgradeLayoutVersion,
+    ...(pool.featureLevel ? { feature_level: pool.featureLevel, upgrade_feature_level: pool.upgradeFeatureLevel ?? 0 } : {}),
     ...(pool.shardUpgrade ? { shard_upgrade: pool.shardUpgrade } : {}),
     mem_file_bytes: pool.memFileBytes,
     md_on_ssd_active: pool.mdOnSsd,

@@ -1,7 +1,8 @@
 import type { ArrayObject, Container, DaosObject, FileMetrics, NearIds, Transaction, Tx } from '@daos/client';
 import { DaosError, objectClassParse, objectIdClassId, objectIdEncode, type Epoch, type ObjectId } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 
-import { DfsError, errorOfCall, unlessDer } from './error.js';
+import { DfsError, errorOfCall } from './error.js';
 import { FolderCache } from './folder_cache.js';
 import { CHUNK_SIZE_MAX, EXTENSION_VERSION, OTYPE_DIRECTORY, OTYPE_FILE, SUPERBLOCK_DKEY, littleEndian } from './layout.js';
 import type { Inode, Superblock } from './layout.js';
@@ -190,7 +191,7 @@ export class FileSystem {
  * of the first release. A removal punches a file's object. An overwrite does too, but writes in the same commit.
  */
 export async function objectLife(asking?: ReturnType<ArrayObject['life']>): Promise<{ born: Epoch; punched: Epoch; isPunched: boolean }> {
-  const { born = 0n, punched = 0n } = (asking && (await unlessDer('UNREG', asking))) ?? {};
+  const { born = 0n, punched = 0n } = (asking && (await orEarlier(asking, () => undefined))) ?? {};
   return { born, punched, isPunched: punched !== 0n && punched !== born };
 }
 

@@ -1,4 +1,4 @@
-import { defineRpc, f } from '@daos/cart';
+import { f } from '@daos/cart';
 
 import { defineServiceRpc } from './service_rpc.js';
 
@@ -190,23 +190,4 @@ export const POOL_EVAL_SELF_HEAL = defineServiceRpc({
   callers: 'servers',
   request: { systemPolicy: f.str },
   reply: {},
-});
-
-/** How many shards have an earlier layout, and how many are being upgraded, change logs included. */
-const upgradeProgress = { outdated: f.u32, upgrading: f.u32 };
-export const POOL_UPGRADE_PROGRESS = defineServiceRpc({
-  ...pool,
-  name: 'POOL_UPGRADE_PROGRESS',
-  index: 180,
-  callers: 'servers',
-  request: {},
-  reply: upgradeProgress,
-});
-export const POOL_TGT_UPGRADE_PROGRESS = defineRpc({
-  ...pool,
-  name: 'POOL_TGT_UPGRADE_PROGRESS',
-  index: 181,
-  callers: 'servers',
-  request: { pool: f.uuid, targets: f.array(f.u32) },
-  reply: upgradeProgress,
 });

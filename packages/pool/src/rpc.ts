@@ -231,7 +231,7 @@ export const POOL_TGT_UPGRADE = defineRpc({
   reply: {},
 });
 
-/** Succeeds on an engine that supports bounded arrays. */
+/** Succeeds on an engine that supports bounded arrays. Only for peers without `POOL_TGT_LEVEL`. */
 export const POOL_TGT_BOUNDS = defineRpc({ ...pool, name: 'POOL_TGT_BOUNDS', index: 140, callers: 'servers', request: {}, reply: {} });
 
 export const POOL_PROP_GET = defineServiceRpc({

@@ -1,5 +1,6 @@
 import type { Daos } from '@daos/client';
 import { isDaosError } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import {
   DAOS_VERSION,
   RankSet,
@@ -47,7 +48,7 @@ async function checkPool(daos: Daos, { uuid, label }: ListedPool, signal: AbortS
   const options = { signal, timeoutMs: CONNECT_TIMEOUT_MS };
   try {
     const pool = await connectPool(daos, uuid, 'ro', signal);
-    const [found, health] = await Promise.all([pool.query(options), pool.health(options).catch(unlessEarlierRelease)]);
+    const [found, health] = await Promise.all([pool.query(options), orEarlier(pool.health(options), () => undefined)]);
     await pool.close();
     const isDegraded = found.isDegraded || health?.isDegraded === true;
     return { name, info: { ...poolInfoOf({ ...found, isDegraded }, { healthOnly: true }), health } };
@@ -55,12 +56,6 @@ async function checkPool(daos: Daos, { uuid, label }: ListedPool, signal: AbortS
     if (signal.aborted) throw error;
     return isDaosError(error, 'NO_PERM') ? undefined : { name, error: describeError(error) };
   }
-}
-
-/** A pool service of an earlier release reports only what a query returns. */
-function unlessEarlierRelease(error: unknown): undefined {
-  if (isDaosError(error, 'UNREG')) return undefined;
-  throw error;
 }
 
 function isHealthy(pool: CheckedPool): boolean {

@@ -1,6 +1,7 @@
 import type { Container } from '@daos/client';
 import { abortRewrite, beginRewrite, checkChangeLog, endRewrite, listChanges, settleRewrite } from '@daos/client/internal';
 import { isDaosError, type Epoch, type ObjectId } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { ContextError, describeError, rootCause } from '@daos/control';
 import { checkSnapshots } from '@daos/dfs/internal';
 
@@ -24,9 +25,7 @@ export interface RollbackOptions {
  * rollback or restore, it undoes that, needs no space, and returns the same snapshot.
  */
 export async function rollbackContainer(container: Container, snapshot: Epoch, options: RollbackOptions): Promise<Epoch> {
-  const undone = await abortRewrite(container, snapshot, options).catch((error: unknown) =>
-    isDaosError(error, 'UNREG') ? undefined : explain(error),
-  );
+  const undone = await orEarlier(abortRewrite(container, snapshot, options), () => undefined).catch(explain);
   if (undone !== undefined) return undone;
   const rewrite = await Rewrite.begin(container, 'rollback', options.force ? 'evict' : 'refuse');
   try {
@@ -110,7 +109,7 @@ export class Rewrite {
   async abort(notice: (text: string) => void): Promise<void> {
     const { container, stable } = this;
     try {
-      await abortRewrite(container, stable).catch((error: unknown) => (isDaosError(error, 'UNREG') ? this.writeBack() : explain(error)));
+      await orEarlier(abortRewrite(container, stable), () => this.writeBack()).catch(explain);
     } catch (error) {
       const remedy = `run: daos container rollback POOL ${container.label ?? container.uuid} --epc 0x${stable.toString(16)}`;
       return notice(`the container shows its earlier state, and is still read-only (${describeError(error)}); ${remedy}`);

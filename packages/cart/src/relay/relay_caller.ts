@@ -1,4 +1,5 @@
-import { DaosError, isDaosError } from '@daos/common';
+import { DaosError } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 
 import { TIMEOUT_DEFAULT_MS } from '../limits.js';
 import type { CallOptions, CallResult, Endpoint, RpcCaller, RpcDef } from '../types.js';
@@ -45,7 +46,7 @@ export class RelayCaller implements RpcCaller {
     });
     if (outcome?.status === 0) return { output: rpc.reply.decode(outcome.body), data: NO_DATA };
     const error = outcome && DaosError.fromStatus(outcome.status, Buffer.from(outcome.body).toString());
-    if (error && error.der !== 'UNREG') throw error;
+    if (error && !isUnknownRpc(error)) throw error;
     return this.cart.call(to, rpc, input, { ...options, timeoutMs: Math.max(1, Math.ceil(startMs + timeoutMs - performance.now())) });
   }
 
@@ -65,7 +66,7 @@ export class RelayCaller implements RpcCaller {
       calls.forEach(({ resolve }, i) => resolve(outcomes?.[i]));
     } catch (error) {
       this.directUntilMs.set(to.rank, performance.now() + DIRECT_MS);
-      const mayRepeat = this.calls.areIdempotent || isDaosError(error, 'UNREG');
+      const mayRepeat = this.calls.areIdempotent || isUnknownRpc(error);
       calls.forEach(({ resolve, reject }) => (mayRepeat ? resolve() : reject(error)));
     }
   }

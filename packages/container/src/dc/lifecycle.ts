@@ -1,8 +1,8 @@
 import { CONTAINER_LABEL_NOT_SET, DaosError, isDaosError, isUuid, uuidGenerate, type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import type { DcOptions, DcPool } from '@daos/pool/dc';
 import { propsToWire } from '@daos/pool/rpc';
 
-import { orEarlier } from '../fallback.js';
 import {
   CONT_CLOSE,
   CONT_CREATE,
@@ -67,14 +67,12 @@ function openReconnecting(pool: DcPool, request: OpenRequest & { readonly replac
 
 async function open(pool: DcPool, request: OpenRequest, options: DcOptions): Promise<OpenReply> {
   const { container, label, contHandle, flags } = request;
-  try {
-    return (await pool.call(CONT_OPEN_CELLS, request, options)).body;
-  } catch (error) {
-    // servers of an earlier version
-    if (!isDaosError(error, 'UNREG')) throw error;
-  }
-  if (container) return (await pool.call(CONT_OPEN, { container, contHandle, flags }, options)).body;
-  return (await pool.call(CONT_OPEN_BYLABEL, { label, contHandle, flags }, options)).body;
+  const { body } = await orEarlier(pool.call(CONT_OPEN_CELLS, request, options), () =>
+    container
+      ? pool.call(CONT_OPEN, { container, contHandle, flags }, options)
+      : pool.call(CONT_OPEN_BYLABEL, { label, contHandle, flags }, options),
+  );
+  return body;
 }
 
 /**

@@ -1,10 +1,11 @@
 import { ContProp, isUuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 import { svcCall, type PoolSvcTarget } from '@daos/pool/ds';
 import { propsToWire, type PoolContainer } from '@daos/pool/rpc';
 
 import { CONT_PROP_SET_BYLABEL, CONT_SPACE_LIST, CONT_USAGE_LIST, type ContUsage } from '../rpc.js';
-import { NO_TOTALS, orEarlier } from '../fallback.js';
+import { NO_TOTALS } from '../fallback.js';
 
 /**
  * Changes owner and group (`name@`) of a container in the name of the administrator, from the system xstream of any

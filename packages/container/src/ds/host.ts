@@ -1,17 +1,9 @@
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
-import {
-  DaosError,
-  Retry,
-  isDaosError,
-  pause,
-  type Epoch,
-  type EpochRange,
-  type PoolTarget,
-  type RetryClock,
-  type Uuid,
-} from '@daos/common';
+import { DaosError, Retry, pause, type Epoch, type EpochRange, type PoolTarget, type RetryClock, type Uuid } from '@daos/common';
+import { FeatureLevel, isUnknownRpc, olderServerError, orEarlier } from '@daos/common/internal';
 import { getLogger, systemClock } from '@daos/gurt';
 import type { PoolSystem } from '@daos/pool/ds';
+import { engineLevel } from '@daos/pool/internal';
 
 import {
   CONT_TGT_CLOSE,
@@ -29,7 +21,6 @@ import {
 } from '../rpc.js';
 import type { ContGrant, ContServiceHost, RevokeOptions } from './cont_service.js';
 import { sumReports, type UsageReport, type UsageRequest } from './quota/reports.js';
-import { orEarlier } from '../fallback.js';
 import { reportOf } from './quota/earlier_release.js';
 
 const RANK_TIMEOUT_MS = 15_000;
@@ -75,8 +66,11 @@ export class ContRanks implements ContServiceHost {
     await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_REWRITE, { pool, container }));
   }
 
-  async checkCanDiscard(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void> {
-    await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_QUIESCE, { pool, container, targets: [] }));
+  async checkCanDiscard(ranks: readonly number[]): Promise<void> {
+    await this.allPresent(ranks, async (rank) => {
+      if ((await engineLevel(this.system.caller, rank)) < FeatureLevel.UNDO)
+        throw new DaosError('UNREG', 'its release cannot discard epochs');
+    });
   }
 
   async quiesce({ rank, index }: PoolTarget, pool: Uuid, container: Uuid): Promise<void> {
@@ -184,8 +178,9 @@ export class ContRanks implements ContServiceHost {
 
 function undoFailure(rank: number): (error: unknown) => never {
   return (error) => {
-    if (!isDaosError(error, 'UNREG')) throw named(rank, error);
-    throw new DaosError('NOTSUPPORTED', `rank ${rank} has to discard an aborted rollback or restore: upgrade its server to 0.7.0`);
+    throw isUnknownRpc(error)
+      ? olderServerError(FeatureLevel.UNDO, 'discard an aborted rollback or restore', `rank ${rank}`)
+      : named(rank, error);
   };
 }
 

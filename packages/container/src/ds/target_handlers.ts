@@ -1,5 +1,6 @@
 import type { RpcDef } from '@daos/cart';
 import { DaosError, UUID_NIL, type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { failPoint } from '@daos/engine';
 import { FailId } from '@daos/gurt';
 import { dcRsvcCall, type DcOptions } from '@daos/pool/dc';
@@ -42,7 +43,7 @@ import type { HandleUuid } from './target.js';
 import { ContTargetOp, type ContUuids } from './target_op.js';
 import type { ReportedTolerance } from './tolerance.js';
 import { serveUndos } from './undo/serve.js';
-import { NO_TOTALS, orEarlier } from '../fallback.js';
+import { NO_TOTALS } from '../fallback.js';
 import { boundsOf, stateOf, verdictOf } from './quota/earlier_release.js';
 
 /** How long a target's question to the leader may take. */

@@ -153,7 +153,7 @@ export async function poolQuery(
 }
 
 function poolInfoOf(response: PoolQueryResp, parts: readonly PoolQueryPart[]): PoolInfo {
-  const { rebuild, shardUpgrade } = response;
+  const { rebuild, shardUpgrade, featureLevel, upgradeFeatureLevel } = response;
   const ranks = (part: PoolQueryPart, text: string): RankSet | undefined => (parts.includes(part) ? RankSet.parse(text) : undefined);
   return {
     queryParts: parts,
@@ -186,6 +186,7 @@ function poolInfoOf(response: PoolQueryResp, parts: readonly PoolQueryPart[]): P
     layoutVersion: response.poolLayoutVer,
     upgradeLayoutVersion: response.upgradeLayoutVer,
     ...((shardUpgrade === 'needed' || shardUpgrade === 'running') && { shardUpgrade }),
+    ...(featureLevel > 0 && { featureLevel, upgradeFeatureLevel }),
     memFileBytes: response.memFileBytes,
     mdOnSsd: response.mdOnSsdActive,
     selfHealPolicy: response.selfHealPolicy,

@@ -1,6 +1,7 @@
 import { targetTag, type RpcCaller, type RpcDef } from '@daos/cart';
 import { RelayCaller } from '@daos/cart/internal';
 import { isDaosError, type Epoch } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 import { dsContIsUnclean, dsContShard } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
 import { systemClock } from '@daos/gurt';
@@ -120,7 +121,7 @@ export class TargetHost implements DtxHost {
     try {
       return await dsContIsUnclean(this.xs, pool, container);
     } catch (error) {
-      if (isDaosError(error, 'UNREG', 'NONEXIST')) return false;
+      if (isUnknownRpc(error) || isDaosError(error, 'NONEXIST')) return false;
       throw error;
     }
   }

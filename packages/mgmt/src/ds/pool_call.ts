@@ -19,7 +19,7 @@ import {
   type PoolAcl,
   type PoolSvcTarget,
 } from '@daos/pool/ds';
-import { dsPoolSvcUpgradeState } from '@daos/pool/internal';
+import { dsPoolSvcLevel } from '@daos/pool/internal';
 import {
   PoolQueryBit,
   rebuildDerivedState,
@@ -171,17 +171,17 @@ async function poolEvict(xs: Xstream, request: PoolEvictReq): Promise<Partial<Po
 
 async function poolQuery(xs: Xstream, request: PoolQueryReq): Promise<Partial<PoolQueryResp>> {
   const bits = Number(request.queryMask & BigInt(PoolQueryBit.ALL));
-  const [result, health, shardUpgrade] = await Promise.all([
+  const [result, health, level] = await Promise.all([
     dsPoolSvcQuery(xs, svcTarget(request), bits),
     request.health ? dsPoolSvcHealth(xs, svcTarget(request)) : undefined,
-    bits & PoolQueryBit.SPACE ? dsPoolSvcUpgradeState(xs, svcTarget(request)) : '',
+    bits & PoolQueryBit.SPACE ? dsPoolSvcLevel(xs, svcTarget(request)) : undefined,
   ]);
   const selfHealPolicy = bits & PoolQueryBit.SELF_HEAL_POLICY ? await selfHealText(xs, request) : '';
   const response = queryToWire(result, bits);
   if (response.rebuild?.status) response.rebuild.failure = await dsPoolSvcRebuildFailure(xs, svcTarget(request));
   const doubts = request.transactions ? await dsPoolSvcDoubts(xs, svcTarget(request)) : undefined;
   const transactions = doubts && { count: doubts.count, inDoubt: [...doubts.doubts] };
-  return { ...response, transactions, shardUpgrade, queryMask: request.queryMask, selfHealPolicy, health: health && healthToWire(health) };
+  return { ...response, ...level, transactions, queryMask: request.queryMask, selfHealPolicy, health: health && healthToWire(health) };
 }
 
 function healthToWire({ containers, problems, ...counts }: PoolHealth): PoolQueryResp['health'] {

@@ -1,4 +1,5 @@
 import { Cond, IodType, isDaosError, objectTypeIsKv, type Iod } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 
 import { checksummerOf } from '../checksum.js';
 import { BATCH_ITEMS_MAX, DkeyOutcome, OBJ_FETCH_MANY, ObjFlag, PAGE_BYTES_MAX, type ObjHead } from '../rpc.js';
@@ -124,7 +125,7 @@ class ManyFetch {
     try {
       outcomes = await this.ask(batch);
     } catch (error) {
-      if (!(error instanceof MemberLost) && !isDaosError(error, 'UNREG', 'CSUM', 'OVERFLOW', 'NONEXIST')) throw error;
+      if (!(error instanceof MemberLost) && !isUnknownRpc(error) && !isDaosError(error, 'CSUM', 'OVERFLOW', 'NONEXIST')) throw error;
     }
     if (outcomes.length === 0) outcomes = indices.map(() => DkeyOutcome.SKIPPED);
     outcomes.forEach((outcome, i) => {

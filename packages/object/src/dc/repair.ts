@@ -1,5 +1,6 @@
 import { targetTag } from '@daos/cart';
-import { DaosError, isDaosError } from '@daos/common';
+import { DaosError } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 
 import type { ObjHead } from '../rpc.js';
 import { OBJ_REPAIR } from '../rpc/repair.js';
@@ -35,7 +36,7 @@ export async function dcObjRepair(obj: DcObject, options: RepairOptions = {}): P
   try {
     for (let group = 0; group < obj.groupCount; group++) groups.push(await repairGroup(obj, group, options));
   } catch (error) {
-    if (!isDaosError(error, 'UNREG')) throw error;
+    if (!isUnknownRpc(error)) throw error;
     throw new DaosError('NOSYS', `a server of an earlier release cannot repair ${obj.subject}: upgrade all servers`, { cause: error });
   }
   const sum = (field: Exclude<keyof ObjRepair, 'ranks'>): number => groups.reduce((total, group) => total + group[field], 0);

@@ -1,4 +1,4 @@
-import { isDaosError } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 
 import { POOL_QUERY_AVAILABLE, POOL_QUERY_INDEX_AVAILABLE } from '../rpc.js';
 import type { DcPool } from './pool.js';
@@ -18,10 +18,5 @@ export function dcPoolIndexAvailable(pool: DcPool, options: DcOptions = {}): Pro
 }
 
 async function available(pool: DcPool, rpc: typeof POOL_QUERY_AVAILABLE, options: DcOptions): Promise<number | undefined> {
-  try {
-    return (await pool.call(rpc, {}, options)).body.bytes;
-  } catch (error) {
-    if (isDaosError(error, 'UNREG')) return undefined;
-    throw error;
-  }
+  return (await orEarlier(pool.call(rpc, {}, options), () => undefined))?.body.bytes;
 }

@@ -1,5 +1,6 @@
 import { systemRandom, type Random } from '@daos/gurt';
 import { DaosError } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 
 /** What one try gave, as far as the search is concerned. */
 export interface TryOutcome {
@@ -96,7 +97,7 @@ export class LeaderSearch {
         return 'rechoose';
       }
       this.error(asked, false);
-      return transport.der === 'INVAL' || transport.der === 'UNREG' ? 'proceed' : 'rechoose';
+      return transport.der === 'INVAL' || isUnknownRpc(transport) ? 'proceed' : 'rechoose';
     }
     if (status === NOTLEADER) {
       this.error(asked, true);

@@ -17,6 +17,8 @@ export interface DcPool {
   /** Connect flag that was granted (PoolConnectFlag). */
   readonly flags: number;
   readonly writable: boolean;
+  /** The pool's feature level when this handle was opened; 0 if its service reports none. */
+  readonly featureLevel?: number;
   /** The newest map seen. */
   readonly map: PoolMap;
   readonly mapVersion: number;

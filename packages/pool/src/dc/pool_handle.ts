@@ -1,10 +1,11 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, PoolCapability, PoolConnectFlag, PoolMap, isDaosError, type Uuid } from '@daos/common';
-import { hedged } from '@daos/common/internal';
+import { hedged, isUnknownRpc } from '@daos/common/internal';
 import { getLogger } from '@daos/gurt';
 
 import { checkAttrNames, checkAttrs } from '../attr.js';
 import { infoFromWire, rebuildFromWire, targetInfoFromWire } from '../info_wire.js';
+import { CAPAS_LEVEL_SHIFT } from '../level_rpc.js';
 import { propsFromWire } from '../props_wire.js';
 import {
   POOL_ATTR_DEL,
@@ -99,6 +100,10 @@ export class PoolHandle implements DcPool {
     return (this.flags & PoolConnectFlag.RO) === 0 && (this.capas & PoolCapability.CREATE_CONT) !== 0;
   }
 
+  get featureLevel(): number {
+    return this.capas >>> CAPAS_LEVEL_SHIFT;
+  }
+
   get map(): PoolMap {
     return this.current;
   }
@@ -141,7 +146,7 @@ export class PoolHandle implements DcPool {
       return rebuildFromWire((await this.call(POOL_REBUILD_QUERY, {}, options)).body);
     } catch (error) {
       // servers of an earlier version know no rebuild
-      if (isDaosError(error, 'UNREG', 'NOSYS')) return undefined;
+      if (isUnknownRpc(error) || isDaosError(error, 'NOSYS')) return undefined;
       throw error;
     }
   }

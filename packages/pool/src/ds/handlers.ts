@@ -2,6 +2,7 @@ import { failPoint } from '@daos/engine';
 import { FailId } from '@daos/gurt';
 
 import { infoToWire, targetStateToWire } from '../info_wire.js';
+import { CAPAS_LEVEL_SHIFT } from '../level_rpc.js';
 import { propsFromWire, propsToWire } from '../props_wire.js';
 import {
   POOL_ACL_DELETE,
@@ -27,6 +28,7 @@ import { PoolQueryBit } from '../types.js';
 import { PATH_USER } from './service/layout.js';
 import { applyMapDelta } from './service/map_transfer.js';
 import { serveLeases } from './lease/serve.js';
+import { recordedLevel } from './level/record.js';
 import { serveRestores } from './restore/serve.js';
 import { serveMembership } from './membership/serve.js';
 import { poolAclDelete, poolAclUpdate } from './ops/acl.js';
@@ -65,8 +67,9 @@ function serveClients(system: PoolSystem): void {
     const user = await service.host.validateCredential(body.credential);
     const { flags, layoutVersion } = body;
     const capas = await poolConnect(service, request, { handle: request.handle, flags, user, layoutVersion });
+    const level = await service.readCommitted(recordedLevel);
     return {
-      body: { capas, info: infoToWire(await poolQuery(service, body.bits)) },
+      body: { capas: capas | (level << CAPAS_LEVEL_SHIFT), info: infoToWire(await poolQuery(service, body.bits)) },
       data: service.map.encode(),
     };
   });

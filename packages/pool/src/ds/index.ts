@@ -7,7 +7,7 @@ export { dsDeviceReplace } from './devices/engine_devices.js';
 export { LocalCaller } from './local_caller.js';
 export { poolModule, poolModuleWith, type PoolModuleOptions } from './module.js';
 export { attrsDel, attrsGet, attrsList, attrsSet, type Attr } from './ops/attr_ops.js';
-export { poolHasBounds } from './ops/bounds.js';
+export { poolHasBounds } from './level/engines.js';
 export { poolConnect, poolDisconnect, poolEvict, poolHandle } from './ops/handles.js';
 export { REINT_NO_DATA_SYNC, poolLabel, poolPropsGet } from './service/pool_props.js';
 export {

@@ -9,7 +9,8 @@ export { faultyDevicesOf } from './faults/faulty_devices.js';
 export { dsPoolSvcOmit } from './membership/client.js';
 export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';
-export { dsPoolSvcUpgradeState } from './integrity/upgrade_progress.js';
+export { engineLevel } from './level/engines.js';
+export { dsPoolSvcLevel } from './level/status.js';
 export { revertedFailures } from './service/reverted_failures.js';
 export type { PoolRollback, RollbackOptions };
 

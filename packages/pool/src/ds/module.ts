@@ -9,10 +9,10 @@ import { leavePools } from './faults/leave.js';
 import { serveShardRebuild } from './integrity/shard_rebuild.js';
 import { ShardReopener } from './integrity/shard_reopen.js';
 import { startShardRepair } from './integrity/shard_repair.js';
-import { serveShardUpgrade, startShardUpgrade } from './integrity/shard_upgrade.js';
-import { serveBoundsProbe } from './ops/bounds.js';
+import { startShardUpgrade } from './level/shard_upgrade.js';
 import { serveOwnTargets } from './membership/own_targets.js';
 import { servePools } from './handlers.js';
+import { serveLevels } from './level/serve.js';
 import { POOL_SYSTEM, PoolSystem } from './system.js';
 
 const openDirect: DataOpener = (path, device) => BioFile.open(path, { device, direct: true });
@@ -52,8 +52,7 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
       servePools(system);
       serveOwnTargets(system);
       serveShardRebuild(system);
-      serveShardUpgrade(system);
-      serveBoundsProbe(system);
+      serveLevels(system);
       return {
         setup: async () => {
           await devices.open();

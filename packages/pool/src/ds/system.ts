@@ -11,6 +11,7 @@ import type { VosPoolInfo } from '@daos/vos';
 import { excludeOwnTargets } from './membership/own_targets.js';
 import { LeaderSearch } from '../dc/leader_search.js';
 import type { ServicePeer } from '../dc/service_call.js';
+import { LEVEL_PROP } from '../level_rpc.js';
 import type { PoolTgtCreateParams } from './api.js';
 import { ChildOp } from './shard/child.js';
 import { PeerWatch } from './faults/peer_watch.js';
@@ -18,8 +19,9 @@ import { rankWatchOf, type RankWatch } from './faults/rank_watch.js';
 import { PoolIv } from './iv/pool_iv.js';
 import { POOL_PROP_KEY, poolPropClass } from './iv/prop_class.js';
 import { PoolLease } from './lease/pool_lease.js';
+import { levelRefusal } from './level/record.js';
 import { LocalCaller } from './local_caller.js';
-import { poolGetProps } from './ops/props.js';
+import { poolEngineProps } from './ops/props.js';
 import { closePoolMetrics, openSystemMetrics } from './shard/pool_metrics.js';
 import { PoolService, type PoolServiceExtensionFactory } from './service/pool_service.js';
 import { EngineServiceHost } from './service_host.js';
@@ -28,7 +30,7 @@ import { startReplica } from './replicas/start_replica.js';
 import { PoolRestores } from './restore/restores.js';
 import { isIoError, poolStartFailed } from './service/start_failure.js';
 import { PoolStorage, type PoolMapRecord, type ShardPlace } from './shard/storage.js';
-import { TARGET_PROP_NUMBERS, poolTargetProps } from './shard/target_props.js';
+import { poolTargetProps } from './shard/target_props.js';
 
 /** A pool on this engine, as its system xstream knows it. */
 export interface DsPool {
@@ -353,11 +355,27 @@ export class PoolSystem {
 
   private propClass(pool: Uuid): IvWireClass {
     return poolPropClass(
-      () => this.services.lookup(pool).serve((leader) => poolGetProps(leader, TARGET_PROP_NUMBERS)),
+      () => this.services.lookup(pool).serve(poolEngineProps),
       async (props) => {
-        await this.xs.onTargets(ChildOp.PROPS, { pool, props: poolTargetProps(props) });
+        const refusal = levelRefusal(pool, Number(props.find(({ number }) => number === LEVEL_PROP)?.value ?? 0));
+        // Not awaited: stopping the pool waits for this delivery.
+        if (refusal !== undefined) void this.refusePool(pool, refusal);
+        else await this.xs.onTargets(ChildOp.PROPS, { pool, props: poolTargetProps(props) });
       },
     );
+  }
+
+  /** Stops serving a pool that is too new for this engine, and keeps its storage. */
+  private async refusePool(pool: Uuid, reason: string): Promise<void> {
+    try {
+      await this.alone(pool, async () => {
+        raiseRas(this.xs, poolStartFailed(pool, 'shards', new DaosError('DF_INCOMPT', reason)));
+        await this.services.stop(pool);
+        await this.stopPool(pool);
+      });
+    } catch (error) {
+      log.error(`${reason}; cannot stop the pool: ${String(error)}`);
+    }
   }
 
   private async stopPool(pool: Uuid): Promise<void> {

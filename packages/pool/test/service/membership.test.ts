@@ -9,7 +9,7 @@ import { planRebuild } from '../../src/ds/membership/rebuild_policy.js';
 import { systemSelfHealParse } from '../../src/ds/membership/system_policy.js';
 import { poolGetProps, poolSetProps } from '../../src/ds/ops/props.js';
 import { poolQuery, poolQueryTargets } from '../../src/ds/ops/query.js';
-import { poolUpgrade } from '../../src/ds/ops/upgrade.js';
+import { poolUpgrade } from '../../src/ds/level/upgrade.js';
 import { ServiceFixture } from '../service_fixture.js';
 
 const { NEW, UP, UPIN, DOWN, DOWNOUT, DRAIN } = ComponentStatus;

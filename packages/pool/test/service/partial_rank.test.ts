@@ -1,7 +1,7 @@
 import { ComponentStatus, MapOp, poolMapBuild, poolMapExclude, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
 
 import type { PoolService, PoolSystem } from '../../src/ds/index.js';
-import { upgradeShards } from '../../src/ds/integrity/shard_upgrade.js';
+import { upgradeShards } from '../../src/ds/level/shard_upgrade.js';
 import { planExtension, planTargetsChange } from '../../src/ds/membership/map_plan.js';
 import { prepareReturning } from '../../src/ds/membership/returning.js';
 

@@ -1,5 +1,7 @@
 import { PoolProp } from '@daos/common';
+import { FEATURE_LEVEL } from '@daos/common/internal';
 import { until } from '@daos/gurt/testing';
+import { dcPoolGlobal2Local, dcPoolLocal2Global } from '@daos/pool/dc';
 import {
   POOL_SYSTEM,
   dsPoolSvcExclude,
@@ -11,6 +13,8 @@ import {
 } from '@daos/pool/ds';
 import { jest } from '@jest/globals';
 
+import { encodeU32 } from '../../src/ds/service/codec.js';
+import { PATH_ROOT, PoolKey } from '../../src/ds/service/layout.js';
 import { Cluster } from '../cluster.js';
 
 const MIB = 1024 * 1024;
@@ -69,5 +73,28 @@ describe('what the leader of a pool tells its engines', () => {
     await until(async () => (await reserveOf(0)) === 30 && (await reserveOf(2)) === 30);
     await dsPoolSvcReint(xs(), pool, [{ rank: 1 }]);
     await until(async () => (await reserveOf(1)) === 30);
+  });
+
+  it('is the feature level, which clients learn when they connect or import a handle', async () => {
+    const handle = await cluster.connect(pool);
+    const imported = dcPoolGlobal2Local(handle.system, dcPoolLocal2Global(handle));
+    expect([handle.featureLevel, imported.featureLevel]).toEqual([FEATURE_LEVEL, FEATURE_LEVEL]);
+    await handle.disconnect();
+  });
+
+  it('stops the pool on engines that are below its feature level, and leaves its storage', async () => {
+    const { leader } = xs().tls(POOL_SYSTEM).services.lookup(pool.poolUuid);
+    await leader.change(async (tx) => tx.update(PATH_ROOT, PoolKey.FEATURE_LEVEL, encodeU32(FEATURE_LEVEL + 1)));
+    // The leader stands for one of a later release.
+    jest.spyOn(xs().tls(POOL_SYSTEM), 'alone').mockResolvedValue();
+    await leader.duties?.spreadProps();
+    const other = cluster.engine(2).xs.tls(POOL_SYSTEM);
+    await until(() =>
+      reclaimOf(2).then(
+        () => false,
+        () => true,
+      ),
+    );
+    expect([other.poolIds(), other.storage.exists(pool.poolUuid)]).toEqual([[], true]);
   });
 });

@@ -1,4 +1,5 @@
-import { isDaosError, type Uuid } from '@daos/common';
+import { type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 
 import type { ContHealth } from '../redundancy.js';
 import { LeaderQuery } from './leader_query.js';
@@ -58,8 +59,7 @@ export class CachedHealth {
 
   private async refresh(): Promise<void> {
     const { notifications } = this;
-    const health = await this.host.fetchHealth().catch((error: unknown): ContHealth => {
-      if (!isDaosError(error, 'UNREG')) throw error;
+    const health = await orEarlier(this.host.fetchHealth(), (): ContHealth => {
       // the leader runs an earlier release: its notifications are all there is
       return { isUnclean: this.isUnclean, healthyVersion: 0, mapVersion: this.wantedVersion };
     });

@@ -1,4 +1,5 @@
-import { ContProp, DaosError, isDaosError, type Uuid } from '@daos/common';
+import { ContProp, isDaosError, type Uuid } from '@daos/common';
+import { FeatureLevel, needsLevel } from '@daos/common/internal';
 import { Upkeep, getLogger, telemetry } from '@daos/gurt';
 import type { PoolContainer } from '@daos/pool/rpc';
 import type { RdbTx } from '@daos/rdb';
@@ -91,10 +92,8 @@ export class ContQuotas {
     const targets = new Map(this.service.ranks().map((rank): [number, number[]] => [rank, []]));
     for (const { rank, index } of pool.map.targetsInService()) targets.get(rank)?.push(index);
     const containers = quotas.map((quota) => ({ usedBytes: 0, retainedBytes: 0, ...this.published.get(quota.uuid), ...quota }));
-    const all = await host.usage(targets, { pool: pool.uuid, effort, wantsReclaim, containers }).catch((error: unknown) => {
-      if (!isDaosError(error, 'UNREG')) throw error;
-      throw new DaosError('NOTSUPPORTED', `a server of pool ${pool.uuid} runs a release without quotas: upgrade it`, { cause: error });
-    });
+    const asking = host.usage(targets, { pool: pool.uuid, effort, wantsReclaim, containers });
+    const all = await needsLevel(FeatureLevel.QUOTAS, `count the use of containers in pool ${pool.uuid}`, asking);
     for (const [at, quota] of containers.entries()) this.publish(quota, all[at] ?? NO_USAGE);
     return all;
   }

@@ -62,7 +62,7 @@ export class ContUndos {
     const { container } = ref;
     let rewrite = await pool.read((tx) => this.find(tx, ref, request));
     if (rewrite && !isAborted(rewrite)) {
-      await host.checkCanDiscard(service.ranks(), pool.uuid, container);
+      await host.checkCanDiscard(service.ranks());
       rewrite = await service.rewriteGate.change(container, () => pool.change((tx) => this.disown(tx, ref, request)));
     }
     const stable = rewrite?.stable ?? 0n;

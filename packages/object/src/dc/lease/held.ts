@@ -4,8 +4,6 @@ import type { DcCont } from '@daos/container/dc';
 import { DkeyMap } from '../../dkey_map.js';
 import type { TxOperation } from '../tx/operation.js';
 
-/** Servers that know no leases are asked again after so long: they may have been upgraded. */
-const UNKNOWN_MS = 60_000;
 const SWEEP_MS = 1000;
 
 /** What is needed here of a lease. */
@@ -20,16 +18,6 @@ interface Held {
 export class HeldLeases {
   private readonly leases = new DkeyMap<Set<Held>>();
   private sweepMs = 0;
-  private unknownUntilMs = 0;
-
-  get mayAsk(): boolean {
-    return performance.now() >= this.unknownUntilMs;
-  }
-
-  /** A server has said that it knows no leases. */
-  areUnknown(): void {
-    this.unknownUntilMs = performance.now() + UNKNOWN_MS;
-  }
 
   add(lease: Held): void {
     this.sweep();

@@ -1,4 +1,5 @@
-import { isDaosError, objectIdEquals, type Epoch, type Iod } from '@daos/common';
+import { objectIdEquals, type Epoch, type Iod } from '@daos/common';
+import { FeatureLevel, featuresOf } from '@daos/common/internal';
 import { systemClock } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 
@@ -79,14 +80,14 @@ export class DcLease implements Grantors {
     const { cont } = this.obj;
     const held = heldLeasesOf(cont);
     try {
-      const places = held.mayAsk ? this.places() : [];
+      const places = featuresOf(cont.pool).has(FeatureLevel.LEASES) ? this.places() : [];
       if (places.length === 0) return undefined;
       const { mapVersion } = this;
       held.add(this);
       const answers = await Promise.all(places.map((place) => this.call(place, holder, false)));
       return mapVersion === this.mapVersion ? commonTo(answers) : undefined;
     } catch (error) {
-      if (isDaosError(error, 'UNREG')) held.areUnknown();
+      featuresOf(cont.pool).noteFailure(FeatureLevel.LEASES, error);
       // who does without the lease hears of it
       return undefined;
     }

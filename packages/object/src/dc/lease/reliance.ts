@@ -1,6 +1,6 @@
 import { isDaosError, type Epoch } from '@daos/common';
+import { FeatureLevel, featuresOf } from '@daos/common/internal';
 
-import { heldLeasesOf } from './held.js';
 import type { DcLease } from './lease.js';
 
 /** The leases that one modification relies on, from before it is sent until it is decided. */
@@ -31,7 +31,7 @@ export class Reliance {
     this.end(isDecided);
     const [first] = this.leases;
     if (!first || !isDecided || !isDaosError(error, 'EP_RO', 'NOSYS')) return false;
-    if (isDaosError(error, 'NOSYS')) heldLeasesOf(first.obj.cont).areUnknown();
+    if (isDaosError(error, 'NOSYS')) featuresOf(first.obj.cont.pool).noteMissing(FeatureLevel.LEASES);
     for (const lease of this.leases) lease.forget();
     return true;
   }

@@ -1,4 +1,5 @@
-import { DaosError, ObjectType, isDaosError, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
+import { ObjectType, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
+import { FeatureLevel, isUnknownRpc, olderServerError } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_CHANGE_LIST, OBJ_OID_LIST } from '../../rpc.js';
@@ -48,8 +49,7 @@ export async function dcObjListChanges(cont: DcCont, since: Epoch, options: ObjO
       }
     }
   } catch (error) {
-    if (!isDaosError(error, 'UNREG')) throw error;
-    throw new DaosError('NOTSUPPORTED', 'a server runs a release that cannot list changes: upgrade it', { cause: error });
+    throw isUnknownRpc(error) ? olderServerError(FeatureLevel.CHANGE_LOG, 'list changes') : error;
   }
   return Array.from(objects.values(), ({ oid, dkeys }) => ({
     oid,

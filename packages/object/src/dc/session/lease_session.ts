@@ -1,4 +1,5 @@
 import { isDaosError, objectIdToKey, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { FeatureLevel, PoolFeatures } from '@daos/common/internal';
 import { assert, type Clock } from '@daos/gurt';
 
 import { FIRST_BOUND, NO_BOUND } from '../../bound.js';
@@ -18,8 +19,6 @@ import { SpaceGrants } from './space_grants.js';
 
 /** Leases are renewed without a gap for this long after their last use, which outlasts what a kernel caches of them. */
 const ACTIVE_MS = 10_000;
-/** Servers that have no sessions are asked again after this long: they may have been upgraded. */
-const UNSUPPORTED_MS = 60_000;
 /** No lease is granted during a rollback or restore, so after such a refusal nobody should wait for one this long. */
 const WITHHELD_MS = 100;
 
@@ -114,7 +113,6 @@ export class LeaseSession {
   private readonly owner: LinkOwner;
   private ticks = 0;
   private usedMs = -Infinity;
-  private unsupportedUntilMs = 0;
   private withheldUntilMs = -Infinity;
   private mapVersion: number;
   private handle: Uuid | undefined;
@@ -124,6 +122,7 @@ export class LeaseSession {
   constructor(
     private readonly clock: Clock,
     private readonly transport: SessionTransport,
+    private readonly features: PoolFeatures = new PoolFeatures({}, clock),
   ) {
     this.mapVersion = transport.mapVersion;
     this.handle = transport.handle;
@@ -147,7 +146,7 @@ export class LeaseSession {
 
   /** False while the servers are known to be of a release without sessions. */
   get isSupported(): boolean {
-    return this.clock.monotonicMs() >= this.unsupportedUntilMs;
+    return this.features.has(FeatureLevel.LEASES);
   }
 
   /** False while requests for leases are likely to fail. */
@@ -360,7 +359,7 @@ export class LeaseSession {
       const replies = this.links.get(target)?.isFailing
         ? []
         : await this.transport.acquire(target, { instance: link?.instance ?? 0n, level, objects }, insists).catch((error: unknown) => {
-            if (isDaosError(error, 'UNREG')) this.unsupportedUntilMs = this.clock.monotonicMs() + UNSUPPORTED_MS;
+            this.features.noteFailure(FeatureLevel.LEASES, error);
             if (isDaosError(error, 'BUSY')) this.withheldUntilMs = this.clock.monotonicMs() + WITHHELD_MS;
             return [];
           });
@@ -407,8 +406,7 @@ export class LeaseSession {
 
   /** What the holders have handed on, such as a kernel's page cache, must not outlive the leases of a target that cannot recall them. */
   private silent(link: SessionLink, error: unknown, isFirst: boolean): void {
-    if (isDaosError(error, 'UNREG')) this.unsupportedUntilMs = this.clock.monotonicMs() + UNSUPPORTED_MS;
-    if (isDaosError(error, 'UNREG', 'EXCLUDED')) {
+    if (this.features.noteFailure(FeatureLevel.LEASES, error) || isDaosError(error, 'EXCLUDED')) {
       void link.close(false);
       this.links.delete(link.target);
     }

@@ -1,6 +1,6 @@
 import type { RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, type Iod } from '@daos/common';
-import type { DcCont } from '@daos/container/dc';
+import { FeatureLevel, featuresOf } from '@daos/common/internal';
 import type { ShardPlace } from '@daos/placement';
 
 import { MemberRoute } from '../ec/members.js';
@@ -14,10 +14,6 @@ import { callReading } from '../read.js';
 import { ReadRoute, isHung, isReadable, leaderOf, type ReplicaRoute } from '../replicas.js';
 import type { ObjOptions } from '../retry.js';
 import { FetchReader, type ObjFetched } from '../shard_fetch.js';
-
-/** After an engine of an earlier release has refused a request, the pool gets none for this long. */
-const UNSUPPORTED_MS = 60_000;
-const unsupportedUntil = new WeakMap<DcCont['pool'], number>();
 
 /** A dkey, or without one a whole object. */
 export interface Item {
@@ -52,15 +48,15 @@ export async function readItems<Req, Rep, T>(items: readonly Item[], call: Items
   const results: (T | undefined)[] = items.map(() => undefined);
   const pool = items[0]?.obj.cont.pool;
   const { tx } = call.options;
-  if (!pool || tx?.isReadOnly === false || performance.now() < (unsupportedUntil.get(pool) ?? 0)) return results;
+  if (!pool || tx?.isReadOnly === false || !featuresOf(pool).has(FeatureLevel.BOUNDS)) return results;
   const { version } = pool.map;
   const batches = batchesOf(items, tx ? 1 : SMALL_ITEMS_MAX);
   await forEachBounded(batches.length, async (i) => {
     try {
       await readBatch(batches[i] as Batch, version, call, results);
     } catch (error) {
-      if (isDaosError(error, 'UNREG')) unsupportedUntil.set(pool, performance.now() + UNSUPPORTED_MS);
-      else if (!Retry.isDamaged(error) && !isDaosError(error, 'OVERFLOW', 'NONEXIST', 'RF', 'NO_PERM')) throw error;
+      if (featuresOf(pool).noteFailure(FeatureLevel.BOUNDS, error)) return;
+      if (!Retry.isDamaged(error) && !isDaosError(error, 'OVERFLOW', 'NONEXIST', 'RF', 'NO_PERM')) throw error;
     }
   });
   return results;

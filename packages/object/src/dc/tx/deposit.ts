@@ -1,5 +1,6 @@
 import { DATA_BYTES_MAX, targetTag } from '@daos/cart';
 import { Retry, isDaosError, type DaosError } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_DEPOSIT, type ObjHead } from '../../rpc.js';
@@ -55,7 +56,7 @@ export async function depositValues(
       return true;
     } catch (error) {
       if (!isDaosError(error)) throw error;
-      if (Retry.isSilent(error) || isDaosError(error, 'UNREG', 'OVERLOAD_RETRY')) refusingRanks.add(rank);
+      if (Retry.isSilent(error) || isUnknownRpc(error) || isDaosError(error, 'OVERLOAD_RETRY')) refusingRanks.add(rank);
       return false;
     } finally {
       unwatch?.();

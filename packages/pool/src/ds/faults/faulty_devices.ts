@@ -1,5 +1,6 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { isDaosError, type PoolTarget, type Uuid } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 
 import { POOL_TGT_FAULTY_DEVICES } from '../../lease_rpc.js';
 import { onlyCopyMarks } from '../devices/only_copy.js';
@@ -51,7 +52,7 @@ export async function faultyDevicesOf(
       );
       return output.devices.map((device) => ({ ...device, rank }));
     } catch (error) {
-      if (isDaosError(error) && (error.der === 'UNREG' || skipsSilent)) return [];
+      if (isUnknownRpc(error) || (skipsSilent && isDaosError(error))) return [];
       throw error;
     }
   };

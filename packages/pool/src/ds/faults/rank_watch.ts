@@ -1,5 +1,6 @@
 import { TAG_SYSTEM } from '@daos/cart';
-import { isDaosError, type Uuid } from '@daos/common';
+import { type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { systemClock, type Clock } from '@daos/gurt';
 
@@ -42,12 +43,8 @@ export function rankWatchOf(system: PoolSystem, pool: Uuid): RankWatch {
     ping: (rank) => system.peers.probe(rank),
     async probe(rank, peers) {
       const timeoutMs = PROBE_TIMEOUT_MS * (peers.length > 0 ? 2 : 1);
-      try {
-        return (await caller.call({ rank, tag: TAG_SYSTEM }, POOL_PROBE, { pool, peers }, { timeoutMs })).output;
-      } catch (error) {
-        if (isDaosError(error, 'UNREG')) return undefined;
-        throw error;
-      }
+      const probing = caller.call({ rank, tag: TAG_SYSTEM }, POOL_PROBE, { pool, peers }, { timeoutMs });
+      return (await orEarlier(probing, () => undefined))?.output;
     },
     faultyDevices: (ranks, options) => faultyDevicesOf(system, ranks, options),
     isDiverged: (rank) => isDiverged(system, pool, rank),
@@ -63,11 +60,6 @@ export function rankWatchOf(system: PoolSystem, pool: Uuid): RankWatch {
 
 async function isDiverged(system: PoolSystem, pool: Uuid, rank: number): Promise<boolean> {
   const input = { pool, mapVersion: system.lookup(pool).lease.mapVersion, witnessed: 0n, fences: false };
-  try {
-    return (await system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_SURVEY, input, { timeoutMs: PROBE_TIMEOUT_MS })).output
-      .isDiverged;
-  } catch (error) {
-    if (isDaosError(error, 'UNREG')) return false;
-    throw error;
-  }
+  const asking = system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_SURVEY, input, { timeoutMs: PROBE_TIMEOUT_MS });
+  return (await orEarlier(asking, () => undefined))?.output.isDiverged ?? false;
 }

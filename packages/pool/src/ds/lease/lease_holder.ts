@@ -1,4 +1,5 @@
 import { isDaosError, pause, type Epoch } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 import { assert, type Clock, type Timer } from '@daos/gurt';
 import type { StorageHistory } from '@daos/rdb';
 
@@ -103,7 +104,7 @@ export class LeaseHolder {
       return grant;
     } catch (error) {
       if (!isDaosError(error)) throw error;
-      return isDaosError(error, 'UNREG') ? 'legacy' : undefined;
+      return isUnknownRpc(error) ? 'legacy' : undefined;
     }
   }
 

@@ -1,5 +1,6 @@
 import { TAG_SYSTEM, type CallResult, type RpcReply } from '@daos/cart';
-import { DaosError, Retry, hlcToMs, isDaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, Retry, hlcToMs, type Epoch, type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { RateLimit, errorMessage, getLogger, systemClock } from '@daos/gurt';
 import { StorageHistory, type StorageState } from '@daos/rdb';
@@ -200,16 +201,12 @@ export class PoolLease {
     const to = { rank, tag: TAG_SYSTEM };
     const options = { timeoutMs: LEASE_MS / 2, signal: system.stopping.signal };
     if (rank === system.xs.engine.rank) return system.caller.call(to, POOL_LEASE, input, options);
-    try {
-      const marks = { witnessed: history.witnessed.get(rank) ?? 0n, remembered: this.divergence.remembered(rank) };
-      const result = await system.caller.call(to, POOL_LEASE_MUTUAL, { ...marks, ...input }, options);
-      history.witness(rank, result.output.mark);
-      if (result.output.isDiverged && this.divergence.reportedBy(rank)) this.diverged(rank);
-      return result;
-    } catch (error) {
-      if (!isDaosError(error, 'UNREG')) throw error;
-      return system.caller.call(to, POOL_LEASE, input, options);
-    }
+    const marks = { witnessed: history.witnessed.get(rank) ?? 0n, remembered: this.divergence.remembered(rank) };
+    const result = await orEarlier(system.caller.call(to, POOL_LEASE_MUTUAL, { ...marks, ...input }, options), () => undefined);
+    if (!result) return system.caller.call(to, POOL_LEASE, input, options);
+    history.witness(rank, result.output.mark);
+    if (result.output.isDiverged && this.divergence.reportedBy(rank)) this.diverged(rank);
+    return result;
   }
 
   /** Advances the own mark, and stores those of the peers. A pool of one rank has no witness. */

@@ -1,4 +1,4 @@
-import { isDaosError } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 
 import { POOL_LIST_DOUBTS } from '../../lease_rpc.js';
@@ -121,12 +121,7 @@ export async function dsPoolSvcRebuildStop(
 
 /** Undefined when the leader runs an earlier release. */
 export async function dsPoolSvcHealth(xs: Xstream, pool: PoolSvcTarget): Promise<PoolHealth | undefined> {
-  try {
-    return await svcCall(xs, pool, POOL_QUERY_HEALTH, {});
-  } catch (error) {
-    if (isDaosError(error, 'UNREG')) return undefined;
-    throw error;
-  }
+  return orEarlier(svcCall(xs, pool, POOL_QUERY_HEALTH, {}), () => undefined);
 }
 
 /** The transactions in doubt; see `POOL_LIST_DOUBTS`. */
@@ -140,10 +135,5 @@ function wire(targets: readonly RankTargets[]): { rank: number; targets: readonl
 
 /** Where and why the pool's rebuild failed; empty when that is unknown, or the leader runs a release that does not report it. */
 export async function dsPoolSvcRebuildFailure(xs: Xstream, pool: PoolSvcTarget): Promise<string> {
-  try {
-    return (await svcCall(xs, pool, POOL_REBUILD_FAILURE, {})).detail;
-  } catch (error) {
-    if (isDaosError(error, 'UNREG')) return '';
-    throw error;
-  }
+  return (await orEarlier(svcCall(xs, pool, POOL_REBUILD_FAILURE, {}), () => ({ detail: '' }))).detail;
 }

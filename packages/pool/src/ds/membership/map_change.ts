@@ -4,6 +4,7 @@ import type { RdbTx } from '@daos/rdb';
 
 import type { PoolMapChange } from '../../membership_rpc.js';
 import { deviceUnder } from '../faults/faulty_devices.js';
+import { checkJoining } from '../level/engines.js';
 import { decodeU32 } from '../service/codec.js';
 import { PATH_ROOT, PoolKey } from '../service/layout.js';
 import { REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
@@ -50,6 +51,7 @@ export async function poolChangeTargets(service: PoolService, op: OpId, change: 
 export async function poolExtend(service: PoolService, op: OpId, extension: Extension): Promise<PoolMapChange> {
   checkNotRestoring(service);
   const faulty = (await service.duties?.failures?.watch.faultyDevices(extension.ranks)) ?? [];
+  await checkJoining(service, extension.ranks);
   const isWorking = (target: PoolTarget): boolean => !deviceUnder(faulty, target);
   const left = service.map.targetsByStatus(ComponentStatus.NEW).filter(({ rank }) => extension.ranks.includes(rank));
   await service.rebuild?.discard(byRank(left.filter(isWorking)));

@@ -3,6 +3,7 @@ import { isExcluded, isServing } from '@daos/common/internal';
 
 import type { RankTargets } from '../../membership_rpc.js';
 import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
+import { checkJoining } from '../level/engines.js';
 import { REINT_INCREMENTAL, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
 import type { ContainerAudit } from '../service/pool_rebuild.js';
 import type { PoolService } from '../service/pool_service.js';
@@ -56,6 +57,10 @@ async function prepareTargets(service: PoolService, change: TargetsChange, fault
   if (mode !== REINT_NO_DATA_SYNC) checkSourcesPresent(service, returning);
   const ranks = byRank(returning);
   await Promise.all(ranks.map(async ({ rank }) => service.duties?.sendMap(rank)));
+  await checkJoining(
+    service,
+    ranks.map(({ rank }) => rank),
+  );
   const outdated = await rolledBackRanks(service, ranks);
   if (change.source === 'detection') for (const rank of outdated) await checkNotDiverged(service, rank);
   if (faultySource && outdated.length > 0) {

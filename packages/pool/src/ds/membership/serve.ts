@@ -10,17 +10,11 @@ import {
   POOL_RANKS_GET,
   POOL_REINT,
   POOL_RETIRE,
-  POOL_UPGRADE,
-  POOL_UPGRADE_PROGRESS,
   type PoolMapChange,
   type RankTargets,
 } from '../../membership_rpc.js';
 import type { ServiceRpc } from '../../service_rpc.js';
-import { upgradeShards } from '../integrity/shard_upgrade.js';
-import { poolUpgradeProgress } from '../integrity/upgrade_progress.js';
 import { serveHealth } from '../health/serve.js';
-import { poolEnableBounds } from '../ops/bounds.js';
-import { poolUpgrade } from '../ops/upgrade.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
 import { poolChangeTargets, poolExtend } from './map_change.js';
@@ -38,19 +32,6 @@ export function serveMembership(system: PoolSystem): void {
   serveTargetsChange(system, POOL_ADD_IN, MapOp.ADD_IN);
   serveTargetsChange(system, POOL_EXCLUDE_OUT, MapOp.EXCLUDE_OUT);
   servePoolRpc(system, POOL_EXTEND, async ({ service, request, body }) => ({ body: await poolExtend(service, request, body) }), SERVER);
-  servePoolRpc(system, POOL_UPGRADE_PROGRESS, async ({ service }) => ({ body: await poolUpgradeProgress(system, service) }), SERVER);
-  servePoolRpc(
-    system,
-    POOL_UPGRADE,
-    async ({ service, request }) => {
-      await poolUpgrade(service, request);
-      await service.duties?.spreadProps();
-      await upgradeShards(system, service);
-      await poolEnableBounds(system, service);
-      return { body: {} };
-    },
-    SERVER,
-  );
   servePoolRpc(
     system,
     POOL_EVAL_SELF_HEAL,

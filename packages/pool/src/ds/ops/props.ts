@@ -1,6 +1,8 @@
 import type { PropertyEntry } from '@daos/common';
 import { PoolProp } from '@daos/common';
 
+import { LEVEL_PROP } from '../../level_rpc.js';
+import { recordedLevel } from '../level/record.js';
 import { encodeU32 } from '../service/codec.js';
 import { PATH_ROOT, PATH_USER, PoolKey } from '../service/layout.js';
 import { poolPropsGet, poolPropsSet } from '../service/pool_props.js';
@@ -50,4 +52,9 @@ export function poolDelAttrs(service: PoolService, op: OpId, names: readonly str
     },
     () => undefined,
   );
+}
+
+/** What the leader distributes to the pool's engines: the properties that targets act on, and the feature level. */
+export function poolEngineProps(service: PoolService): Promise<PropertyEntry[]> {
+  return service.read((tx) => [...poolPropsGet(tx, [], TARGET_PROP_NUMBERS), { number: LEVEL_PROP, value: BigInt(recordedLevel(tx)) }]);
 }

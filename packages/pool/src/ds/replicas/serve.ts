@@ -5,6 +5,7 @@ import { RdbReplica } from '@daos/rdb';
 import { propsFromWire } from '../../props_wire.js';
 import { POOL_REPLICAS_ADD, POOL_REPLICAS_REMOVE, POOL_SVC_STOP, RSVC_QUERY, RSVC_START, RSVC_STOP } from '../../replica_rpc.js';
 import { POOL_CREATE } from '../../rpc.js';
+import { commonLevel } from '../level/engines.js';
 import type { PoolService } from '../service/pool_service.js';
 import { checkServer, servePoolRpc, serveReplicaRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
@@ -21,8 +22,9 @@ export function serveReplicas(system: PoolSystem): void {
     POOL_CREATE,
     async (replica, { input }) => {
       const { label, acl, props, ...rest } = input.body;
+      const featureLevel = await commonLevel(system.caller, rest.ranks);
       if (replica.state !== 'up')
-        await replica.bootstrap((service) => service.bootstrap({ ...rest, label, acl, props: propsFromWire(props) }));
+        await replica.bootstrap((service) => service.bootstrap({ ...rest, label, acl, featureLevel, props: propsFromWire(props) }));
       return { body: {} };
     },
     SERVER,

@@ -10,6 +10,7 @@ import {
   type PoolMap,
   type PropertyEntry,
 } from '@daos/common';
+import { FeatureLevel, RECORDED_LEVEL_MIN } from '@daos/common/internal';
 import type { RdbTx } from '@daos/rdb';
 
 import { encodeU32, encodeUuid } from './codec.js';
@@ -30,6 +31,8 @@ export interface PoolBootstrap {
   readonly acl: readonly string[] | undefined;
   /** Compressed fault-domain tree; empty: all ranks on one node. */
   readonly faultDomains: readonly number[];
+  /** What the engines of all ranks support. */
+  readonly featureLevel?: number;
 }
 
 /** Databases below this size keep no records of operations. */
@@ -47,7 +50,9 @@ export function poolBootstrap(tx: RdbTx, params: PoolBootstrap, capacityBytes: n
   tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
   storeProps(tx, params, map);
   tx.update(PATH_ROOT, PoolKey.GLOBAL_VERSION, encodeU32(POOL_GLOBAL_VERSION));
-  tx.update(PATH_ROOT, PoolKey.BOUNDS, encodeU32(BoundsState.UNCHECKED));
+  const { featureLevel = 0 } = params;
+  if (featureLevel >= RECORDED_LEVEL_MIN) tx.update(PATH_ROOT, PoolKey.FEATURE_LEVEL, encodeU32(featureLevel));
+  tx.update(PATH_ROOT, PoolKey.BOUNDS, encodeU32(featureLevel >= FeatureLevel.BOUNDS ? BoundsState.ON : BoundsState.UNCHECKED));
   tx.update(PATH_ROOT, PoolKey.CONNECTABLE, encodeU32(1));
   tx.update(PATH_ROOT, PoolKey.NHANDLES, encodeU32(0));
   tx.createKvs(PATH_ROOT, PoolKey.HANDLES);

@@ -17,6 +17,8 @@ export const PoolKey = {
   GLOBAL_VERSION: rdbStringKey('global_version'),
   /** A `BoundsState`; absent in pools of earlier releases. */
   BOUNDS: rdbStringKey('array_bounds_v1'),
+  /** See `recordedLevel`. */
+  FEATURE_LEVEL: rdbStringKey('feature_level'),
   CONNECTABLE: rdbStringKey('connectable'),
   NHANDLES: rdbStringKey('nhandles'),
   HANDLES: rdbStringKey('handles'),

@@ -5,12 +5,11 @@ import { MapDistributor } from '@daos/rsvc';
 import { FailureWatch } from '../faults/failure_watch.js';
 import { AutoReintegration } from '../membership/auto_reintegration.js';
 import { SelfHeal } from '../membership/self_heal.js';
-import { poolGetProps } from '../ops/props.js';
+import { poolEngineProps } from '../ops/props.js';
 import { MapSender } from './map_sender.js';
 import type { PoolService } from './pool_service.js';
 import { ReplicaUpkeep } from '../replicas/upkeep.js';
 import type { PoolMapRecord } from '../shard/storage.js';
-import { TARGET_PROP_NUMBERS } from '../shard/target_props.js';
 
 /** A rank that has just joined may not be in this engine's group yet. */
 const SEND_MAP_RETRY = { pauses: { nextMs: () => 250 }, timeoutMs: 10_000, mayPass: isUnreachable };
@@ -104,7 +103,7 @@ export class LeaderDuties {
   /** Has all ranks know the properties that concern them, by and by. */
   async spreadProps(): Promise<void> {
     const { host, uuid } = this.service;
-    host.spreadProps(uuid, await poolGetProps(this.service, TARGET_PROP_NUMBERS));
+    host.spreadProps(uuid, await poolEngineProps(this.service));
   }
 
   private mapRecord(): PoolMapRecord {

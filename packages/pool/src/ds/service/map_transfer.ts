@@ -2,6 +2,7 @@ import { createHash } from 'node:crypto';
 
 import { TAG_SYSTEM, type RpcCaller } from '@daos/cart';
 import { isDaosError, poolMapDeltaApply, poolMapDeltaEncode, type PoolMap, type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 
 import { POOL_TGT_MAP_DELTA, POOL_TGT_MAP_UPDATE } from '../../rpc.js';
 import type { PoolMapRecord } from '../shard/storage.js';
@@ -49,12 +50,8 @@ export async function pushMapTo(caller: RpcCaller, { pool, rank, record, delta, 
   const input = { pool, version, ...rest };
   const optionsWith = (data: Uint8Array) => ({ data: [data], timeoutMs: TIMEOUT_MS, signal });
   if (delta) {
-    try {
-      const { output } = await caller.call(to, POOL_TGT_MAP_DELTA, { ...input, digest: delta.digest }, optionsWith(delta.changes));
-      if (output.isApplied) return;
-    } catch (error) {
-      if (!isDaosError(error, 'UNREG')) throw error;
-    }
+    const sending = caller.call(to, POOL_TGT_MAP_DELTA, { ...input, digest: delta.digest }, optionsWith(delta.changes));
+    if ((await orEarlier(sending, () => undefined))?.output.isApplied) return;
   }
   await caller.call(to, POOL_TGT_MAP_UPDATE, input, optionsWith(map));
 }

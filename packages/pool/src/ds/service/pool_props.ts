@@ -141,9 +141,13 @@ export function poolPropsComplete(tx: RdbTx, given: readonly PropertyEntry[]): v
   for (const prop of [...missing, ...given]) store(tx, prop);
 }
 
+export function poolHasTierSplit(tx: RdbQueries): boolean {
+  return tx.lookup(PATH_ROOT, TIER_SPLIT_KEY) !== undefined;
+}
+
 /** Queues `tier_split:shared` for a pool that was created before that property existed. */
 export function poolPropsShareTiers(tx: RdbTx): void {
-  if (!tx.lookup(PATH_ROOT, TIER_SPLIT_KEY)) store(tx, { number: PoolProp.TIER_SPLIT, value: TierSplit.shared });
+  if (!poolHasTierSplit(tx)) store(tx, { number: PoolProp.TIER_SPLIT, value: TierSplit.shared });
 }
 
 function store(tx: RdbTx, { number, value }: PropertyEntry): void {

@@ -10,6 +10,7 @@ import { poolBootstrap, type PoolBootstrap } from './bootstrap.js';
 import { decodeU32, encodeU32 } from './codec.js';
 import type { RankWatch } from '../faults/rank_watch.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
+import { levelRefusal, recordedLevel } from '../level/record.js';
 import { poolRetiredRanks } from '../membership/retirement.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
@@ -53,6 +54,8 @@ export interface PoolServiceHost {
   watch?(pool: Uuid): RankWatch;
   /** This replica leads the acceptance of a rollback, so it neither changes the map by itself nor moves data. */
   isRestoring?(pool: Uuid): boolean;
+  /** The feature level that a rank supports; absent where the service runs without targets. */
+  engineLevel?(rank: number): Promise<number>;
   /** Space of the pool on the targets of one rank. */
   queryRank(pool: Uuid, rank: number): Promise<TargetSpace[]>;
 }
@@ -226,9 +229,12 @@ export class PoolService implements RsvcLeader {
     const tx = await this.rdb().begin(term);
     if (!tx.exists(PATH_ROOT) || !tx.lookup(PATH_ROOT, PoolKey.MAP_VERSION)) return 'empty';
     const version = this.number(tx, PoolKey.GLOBAL_VERSION);
-    if (version > POOL_GLOBAL_VERSION) {
+    const what =
+      version > POOL_GLOBAL_VERSION
+        ? `pool ${this.uuid} has metadata of version ${version}; this release supports ${POOL_GLOBAL_VERSION}`
+        : levelRefusal(this.uuid, recordedLevel(tx));
+    if (what !== undefined) {
       // It leads all the same: clients hear what is wrong instead of looking for a leader for ever.
-      const what = `pool ${this.uuid} has metadata of version ${version}; this release supports ${POOL_GLOBAL_VERSION}`;
       this.unusable = new DaosError('DF_INCOMPT', what);
       this.host.tellIncompatible(this.uuid, what);
       return 'up';

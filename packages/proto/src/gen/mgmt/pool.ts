@@ -282,6 +282,9 @@ export interface PoolQueryResp {
     | undefined;
   /** Not in DAOS: "needed", "running" or empty. Reported together with the space. */
   shardUpgrade: string;
+  /** Not in DAOS: the pool's feature level, and the one that an upgrade reaches. Reported together with the space; otherwise 0. */
+  featureLevel: number;
+  upgradeFeatureLevel: number;
 }
 
 /** Not in DAOS: the transactions that targets have held undecided for more than 10 s. */
@@ -3492,6 +3495,8 @@ function createBasePoolQueryResp(): PoolQueryResp {
     health: undefined,
     transactions: undefined,
     shardUpgrade: "",
+    featureLevel: 0,
+    upgradeFeatureLevel: 0,
   };
 }
 
@@ -3587,6 +3592,12 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
     }
     if (message.shardUpgrade !== "") {
       writer.uint32(8162).string(message.shardUpgrade);
+    }
+    if (message.featureLevel !== 0) {
+      writer.uint32(8168).uint32(message.featureLevel);
+    }
+    if (message.upgradeFeatureLevel !== 0) {
+      writer.uint32(8176).uint32(message.upgradeFeatureLevel);
     }
     return writer;
   },
@@ -3830,6 +3841,22 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
             message.shardUpgrade = reader.string();
             continue;
           }
+          case 1021: {
+            if (tag !== 8168) {
+              break;
+            }
+
+            message.featureLevel = reader.uint32();
+            continue;
+          }
+          case 1022: {
+            if (tag !== 8176) {
+              break;
+            }
+
+            message.upgradeFeatureLevel = reader.uint32();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -3882,6 +3909,8 @@ export const PoolQueryResp: MessageFns<PoolQueryResp> = {
       ? PoolTransactions.fromPartial(object.transactions)
       : undefined;
     message.shardUpgrade = object.shardUpgrade ?? "";
+    message.featureLevel = object.featureLevel ?? 0;
+    message.upgradeFeatureLevel = object.upgradeFeatureLevel ?? 0;
     return message;
   },
 };

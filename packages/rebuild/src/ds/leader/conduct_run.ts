@@ -1,4 +1,5 @@
-import { DaosError, isDaosError, isTransient, pause, type Epoch, type RetryClock } from '@daos/common';
+import { DaosError, isTransient, pause, type Epoch, type RetryClock } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { assert, getLogger } from '@daos/gurt';
 
 import { RebuildOp } from '../../rpc.js';
@@ -91,15 +92,9 @@ function callEach<T>(members: readonly Member[], call: (member: Member) => Promi
 
 /** False if an engine is of an earlier release: it announces no work lists, so the others must not rely on announcements. */
 async function startAnnounced(members: readonly Member[], epoch: Epoch): Promise<boolean> {
-  const accepted = await callEach(members, async ({ engines, rank, run, signal }) => {
-    try {
-      await engines.startAnnounced(rank, run, epoch, signal);
-      return true;
-    } catch (error) {
-      if (isDaosError(error, 'UNREG')) return false;
-      throw error;
-    }
-  });
+  const accepted = await callEach(members, ({ engines, rank, run, signal }) =>
+    orEarlier(engines.startAnnounced(rank, run, epoch, signal), () => false),
+  );
   return !accepted.includes(false);
 }
 

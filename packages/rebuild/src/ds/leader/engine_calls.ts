@@ -1,5 +1,6 @@
 import { TAG_SYSTEM, type CallOptions, type RpcCaller, type RpcDef } from '@daos/cart';
-import { isDaosError, type Uuid } from '@daos/common';
+import { type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import type { ContainerAudit } from '@daos/pool/ds';
 
 import {
@@ -57,11 +58,6 @@ export async function auditTargets(
   { rank, targets }: { readonly rank: number; readonly targets: readonly number[] },
   containers: readonly ContainerAudit[],
 ): Promise<readonly Uuid[]> {
-  try {
-    const options = { timeoutMs: DISCARD_TIMEOUT_MS };
-    return (await caller.call({ rank, tag: TAG_SYSTEM }, REBUILD_AUDIT, { pool, targets, containers }, options)).output.intact;
-  } catch (error) {
-    if (isDaosError(error, 'UNREG')) return [];
-    throw error;
-  }
+  const auditing = caller.call({ rank, tag: TAG_SYSTEM }, REBUILD_AUDIT, { pool, targets, containers }, { timeoutMs: DISCARD_TIMEOUT_MS });
+  return (await orEarlier(auditing, () => undefined))?.output.intact ?? [];
 }

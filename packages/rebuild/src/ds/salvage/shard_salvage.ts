@@ -13,7 +13,7 @@ import {
   type UnitOid,
   type Uuid,
 } from '@daos/common';
-import { isInService } from '@daos/common/internal';
+import { isInService, orEarlier } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { isDamaged } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
@@ -183,13 +183,9 @@ export class ShardSalvage {
     if (map.targets.some(({ rank, failSeq, inOutVersion }) => rank !== self.rank && Math.max(failSeq, inOutVersion) > failed)) return false;
     // unless the rank has failed as a whole, its targets may have stood in for each other
     if (map.rankDomain(self.rank)?.status !== ComponentStatus.UP) return false;
-    try {
-      const to = { rank: place.rank, tag: targetTag(place.target) };
-      return (await xs.cart.call(to, REBUILD_KEPT_SINCE, { pool }, { timeoutMs: TIMEOUT_MS, signal })).output.epoch <= leftAt;
-    } catch (error) {
-      if (isDaosError(error, 'UNREG')) return false;
-      throw error;
-    }
+    const to = { rank: place.rank, tag: targetTag(place.target) };
+    const kept = await orEarlier(xs.cart.call(to, REBUILD_KEPT_SINCE, { pool }, { timeoutMs: TIMEOUT_MS, signal }), () => undefined);
+    return kept !== undefined && kept.output.epoch <= leftAt;
   }
 
   private isBesideDetached({ rank }: ShardPlace): boolean {

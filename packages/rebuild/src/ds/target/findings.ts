@@ -1,4 +1,5 @@
 import { MapOp, Retry, STATUS_MOVING, isDaosError, objectIdClass, poolMapUpdate, type UnitOid, type Uuid } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { dsContReportLoss, dsContReportTolerance } from '@daos/container/ds';
 import { poolPlacement, type Placement } from '@daos/placement';
 
@@ -37,19 +38,19 @@ export class Findings {
   async report(): Promise<void> {
     const { xs, settings } = this.context;
     const { pool, map } = settings;
-    for (const container of this.damaged) await this.send(() => dsContReportLoss(xs, pool, container), 'NONEXIST');
+    for (const container of this.damaged) await this.send(() => dsContReportLoss(xs, pool, container));
     for (const [container, failures] of this.weakened) {
-      await this.send(() => dsContReportTolerance(xs, { pool, container, mapVersion: map.version, failures }), 'NONEXIST', 'UNREG');
+      await this.send(() => orEarlier(dsContReportTolerance(xs, { pool, container, mapVersion: map.version, failures }), () => undefined));
     }
   }
 
-  private async send(call: () => Promise<void>, ...harmless: ('NONEXIST' | 'UNREG')[]): Promise<void> {
+  private async send(call: () => Promise<void>): Promise<void> {
     const retry = this.context.patience(Retry.isLeaderless);
     for (;;) {
       try {
         return await call();
       } catch (error) {
-        if (isDaosError(error, ...harmless)) return;
+        if (isDaosError(error, 'NONEXIST')) return;
         await retry(error);
       }
     }

@@ -1,5 +1,6 @@
 import { targetTag, type RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, type PoolTarget } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { assert } from '@daos/gurt';
 
 import { REBUILD_ANNOUNCE, REBUILD_LIST, type MissingShardMessage } from '../../rpc.js';
@@ -11,12 +12,8 @@ const TIMEOUT_MS = 10_000;
 /** Resolves when a destination knows that this target has a work list for it. */
 export async function announceList(context: RunContext, destinationId: number): Promise<void> {
   const { pool, run } = context.settings;
-  try {
-    await callTarget(context, destinationId, REBUILD_ANNOUNCE, { pool, run, sourceId: ownTarget(context).id });
-  } catch (error) {
-    // An engine of an earlier release reads the lists of all targets.
-    if (!isDaosError(error, 'UNREG')) throw error;
-  }
+  // An engine of an earlier release reads the lists of all targets.
+  await orEarlier(callTarget(context, destinationId, REBUILD_ANNOUNCE, { pool, run, sourceId: ownTarget(context).id }), () => undefined);
 }
 
 /** Reads a page of the work list that a source has for this target. */

@@ -1,5 +1,6 @@
 import { targetTag } from '@daos/cart';
-import { DaosError, isDaosError, type UnitOid, type Uuid } from '@daos/common';
+import { DaosError, type UnitOid, type Uuid } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 import type { TargetXstream } from '@daos/engine';
 import { assert } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
@@ -168,7 +169,7 @@ export class ShardReads {
       });
       return asked.slice(output.parts.length);
     } catch (error) {
-      if (rpc === REBUILD_READ_DOUBTS && isDaosError(error, 'UNREG')) {
+      if (rpc === REBUILD_READ_DOUBTS && isUnknownRpc(error)) {
         this.oldRanks.add(source.rank);
         return asked;
       }

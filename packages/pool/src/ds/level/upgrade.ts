@@ -1,14 +1,35 @@
 import { DaosError, PoolProp, uuidGenerate } from '@daos/common';
+import { FEATURE_LEVEL } from '@daos/common/internal';
 import type { RdbTx } from '@daos/rdb';
 
+import { evictAll } from '../ops/handles.js';
 import { encodeU32, encodeUuid } from '../service/codec.js';
 import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from '../service/layout.js';
-import { poolPropsComplete, poolPropsShareTiers } from '../service/pool_props.js';
+import { poolPropsComplete } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
-import { evictAll } from './handles.js';
+import type { PoolSystem } from '../system.js';
+import { checkEngines } from './engines.js';
+import { migrateMetadata, recordLevel } from './record.js';
+import { upgradeShards } from './shard_upgrade.js';
 
 const UPGRADE_COMPLETED = 2n;
+
+/**
+ * `dmg pool upgrade`. Each step is idempotent, so a repeated call continues an interrupted one.
+ *
+ * 1. All serving engines must support this release's level; otherwise nothing changes (DER_NOTSUPPORTED).
+ * 2. The metadata is migrated, and then the shards (DER_AGAIN while that lasts).
+ * 3. The level is recorded and sent to the engines. Clients learn it when they connect.
+ */
+export async function poolRaiseLevel(system: PoolSystem, service: PoolService, op: OpId): Promise<void> {
+  await checkEngines(service, service.map.servingRanks(), FEATURE_LEVEL, `upgrade pool ${service.uuid}`);
+  await poolUpgrade(service, op);
+  await service.duties?.spreadProps();
+  await upgradeShards(system, service);
+  await service.change(async (tx) => recordLevel(tx));
+  await service.duties?.spreadProps();
+}
 
 /**
  * Brings the metadata of a pool of the layout before this one up to date, in one transaction: it is done, or nothing of
@@ -20,7 +41,7 @@ export function poolUpgrade(service: PoolService, op: OpId): Promise<void> {
     async (tx) => {
       const version = service.number(tx, PoolKey.GLOBAL_VERSION);
       if (version !== POOL_GLOBAL_VERSION) await upgrade(service, tx, version);
-      poolPropsShareTiers(tx);
+      migrateMetadata(tx);
       return { result: undefined };
     },
     () => undefined,

@@ -1,24 +1,49 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, isDaosError, pause, type Uuid } from '@daos/common';
+import { isServing } from '@daos/common/internal';
 import type { TargetXstream } from '@daos/engine';
 import { errorMessage, getLogger } from '@daos/gurt';
 import { LAYOUT_VERSION, LayoutVersion, vosPoolUpgradeLayout } from '@daos/vos';
 
+import { POOL_TGT_LAYOUTS } from '../../level_rpc.js';
 import { POOL_TGT_UPGRADE } from '../../rpc.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolChildren } from '../shard/child.js';
 import type { PoolSystem } from '../system.js';
-import { SHARD_PROGRESS, serveUpgradeProgress, type UpgradeProgress } from './upgrade_progress.js';
 
+const SHARD_LAYOUT = 'pool.shardLayout';
 const UPGRADE_SHARD = 'pool.upgradeShard';
 /** Both are shorter than one attempt of the call to the pool's leader. */
 const WAIT_MS = 10_000;
 const CALL_TIMEOUT_MS = 15_000;
+/** No longer than the query of the space, beside which it runs. */
+const QUERY_TIMEOUT_MS = 10_000;
 const log = getLogger('pool');
+
+/** See `POOL_TGT_LAYOUTS`. */
+export interface ShardLayout {
+  readonly layout: number;
+  readonly isMigrating: boolean;
+}
+
+/** Of the serving targets that reply: a failed one, or an engine before 0.7.0, must not fail a query of the pool. */
+export async function shardLayouts({ caller }: PoolSystem, { uuid: pool, map, host }: PoolService): Promise<ShardLayout[]> {
+  const ofRank = async (rank: number): Promise<readonly ShardLayout[]> => {
+    const targets = map.targetsOfRank(rank).flatMap((target) => (isServing(target) ? [target.index] : []));
+    const { output } = await caller.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_LAYOUTS, { pool, targets }, { timeoutMs: QUERY_TIMEOUT_MS });
+    return output.shards;
+  };
+  const ranks = map.servingRanks().filter((rank) => host.isMember(rank));
+  return (await fulfilled(ranks.map(ofRank))).flat();
+}
+
+async function fulfilled<T>(replies: readonly Promise<T>[]): Promise<T[]> {
+  return (await Promise.allSettled(replies)).flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : []));
+}
 
 /**
  * Has the serving ranks of a pool upgrade their shards' layout. Each shard is upgraded atomically, and a repeated call continues with the
- * others. DER_AGAIN while some are still being rewritten, DER_NOTSUPPORTED for a rank of an older release.
+ * others. DER_AGAIN while some are still being rewritten.
  */
 export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }: PoolService): Promise<void> {
   const upgradeRank = async (rank: number): Promise<void> => {
@@ -26,7 +51,7 @@ export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }:
       await caller.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_UPGRADE, { pool }, { timeoutMs: CALL_TIMEOUT_MS });
     } catch (error) {
       if (!isDaosError(error, 'AGAIN')) log.error(`pool ${pool}: cannot upgrade the shards of rank ${rank}: ${errorMessage(error)}`);
-      throw isDaosError(error, 'UNREG') ? new DaosError('NOTSUPPORTED', `rank ${rank} runs an older release: upgrade its server`) : error;
+      throw error;
     }
   };
   const outcomes = await Promise.allSettled(map.servingRanks().map(upgradeRank));
@@ -38,7 +63,9 @@ export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }:
 export function serveShardUpgrade(system: PoolSystem): void {
   const { caller, xs } = system;
   const running = new Map<Uuid, Promise<unknown>>();
-  serveUpgradeProgress(system);
+  caller.handle(POOL_TGT_LAYOUTS, async ({ input: { pool, targets } }) => ({
+    output: { shards: await fulfilled(targets.map((target) => xs.onTarget<Uuid, ShardLayout>(target, SHARD_LAYOUT, pool))) },
+  }));
   caller.handle(POOL_TGT_UPGRADE, async ({ input: { pool } }) => {
     const upgrade = running.get(pool) ?? xs.onTargets(UPGRADE_SHARD, pool, system.targetsOf(pool));
     running.set(pool, upgrade);
@@ -58,14 +85,15 @@ export function startShardUpgrade(xs: TargetXstream, children: PoolChildren): vo
     if (layoutOf(uuid) < LayoutVersion.CHECKSUMS)
       log.info(`pool ${uuid}: the index of target ${xs.target} has no checksums; dmg pool upgrade adds them`);
   });
-  const rewriting = new Set<Uuid>();
-  xs.operation(SHARD_PROGRESS, (pool: Uuid): UpgradeProgress => {
-    const isUpgrading = rewriting.has(pool) || children.lookup(pool).vos.containersToBackfill().length > 0;
-    return { outdated: Number(!isUpgrading && layoutOf(pool) < LAYOUT_VERSION), upgrading: Number(isUpgrading) };
+  /** The earlier layouts of the shards that are closed for their upgrade. */
+  const rewriting = new Map<Uuid, number>();
+  xs.operation(SHARD_LAYOUT, (pool: Uuid): ShardLayout => {
+    const isMigrating = rewriting.has(pool) || children.lookup(pool).vos.containersToBackfill().length > 0;
+    return { layout: rewriting.get(pool) ?? layoutOf(pool), isMigrating };
   });
   xs.operation(UPGRADE_SHARD, async (pool: Uuid) => {
     if (layoutOf(pool) === LAYOUT_VERSION) return;
-    rewriting.add(pool);
+    rewriting.set(pool, layoutOf(pool));
     await children.rewrite(pool, ({ dir }, signal) => vosPoolUpgradeLayout(dir, signal)).finally(() => rewriting.delete(pool));
     log.info(`pool ${pool}: the shard of target ${xs.target} has layout ${LAYOUT_VERSION} now`);
   });

@@ -1,0 +1,126 @@
+import { DaosError, type DerName } from '@daos/common';
+import { FEATURE_LEVEL, FEATURE_LEVELS } from '@daos/common/internal';
+import { RDB_ROOT, rdbStringKey } from '@daos/rdb';
+import { LAYOUT_VERSION } from '@daos/vos';
+
+import type { PoolSystem } from '../../src/ds/index.js';
+import { engineLevel, poolHasBounds } from '../../src/ds/level/engines.js';
+import { recordedLevel } from '../../src/ds/level/record.js';
+import { levelStatus, type LevelStatus } from '../../src/ds/level/status.js';
+import { poolRaiseLevel } from '../../src/ds/level/upgrade.js';
+import { poolExtend } from '../../src/ds/membership/map_change.js';
+import { ServiceFixture } from '../service_fixture.js';
+
+/** How an engine fails RPCs, by their names. */
+type Failures = Readonly<Record<string, DerName>>;
+const ENGINE_0_6: Failures = { POOL_TGT_LEVEL: 'UNREG' };
+const ENGINE_0_3: Failures = { ...ENGINE_0_6, POOL_TGT_BOUNDS: 'UNREG' };
+const SILENT: Failures = { POOL_TGT_LEVEL: 'UNREACH' };
+
+/** Frozen records of the pool service, in hex; empty: absent. */
+type Records = Readonly<Record<string, string>>;
+const POOL_0_1: Records = { array_bounds_v1: '', tier_split: '' };
+const POOL_0_3: Records = { array_bounds_v1: '' };
+const UNCHECKED: Records = { array_bounds_v1: '01000000' };
+const POOL_0_4: Records = { array_bounds_v1: '02000000' };
+const POOL_0_7: Records = { ...POOL_0_4, feature_level: '06000000' };
+
+let fixture: ServiceFixture;
+let sent: string[];
+afterEach(() => fixture.remove());
+
+async function create(records: Records): Promise<void> {
+  fixture = new ServiceFixture();
+  await fixture.create();
+  await fixture.service.change(async (tx) => {
+    for (const [key, hex] of Object.entries(records)) {
+      if (hex === '') tx.delete(RDB_ROOT, rdbStringKey(key));
+      else tx.update(RDB_ROOT, rdbStringKey(key), Buffer.from(hex, 'hex'));
+    }
+  });
+}
+
+/** Rank 0 runs this release. */
+function engines(others: Failures = {}): PoolSystem {
+  sent = [];
+  const call = async ({ rank }: { rank: number }, { name }: { name: string }): Promise<unknown> => {
+    sent.push(name);
+    if (rank > 0 && others[name]) throw new DaosError(others[name]);
+    return { output: { level: FEATURE_LEVEL } };
+  };
+  const system = { caller: { call } } as unknown as PoolSystem;
+  fixture.service.host.engineLevel = (rank) => engineLevel(system.caller, rank);
+  return system;
+}
+
+const upgrade = (others?: Failures): Promise<void> => poolRaiseLevel(engines(others), fixture.service, fixture.op());
+const hasBounds = (others?: Failures): Promise<boolean> => poolHasBounds(engines(others), fixture.service);
+const status = (layout: number, isMigrating = false): Promise<LevelStatus> =>
+  fixture.service.read((tx) =>
+    levelStatus(tx, [
+      { layout: LAYOUT_VERSION, isMigrating: false },
+      { layout, isMigrating },
+    ]),
+  );
+
+it.each([
+  [1, 2, POOL_0_1],
+  [2, 4, POOL_0_1],
+  [3, 5, POOL_0_3],
+  [4, 5, POOL_0_4],
+  [5, 6, POOL_0_4],
+  [4, 5, POOL_0_7],
+])('finds level %i in a pool with a shard of layout %i and %j, and upgrades it', async (featureLevel, layout, records) => {
+  await create(records);
+  expect(await status(layout)).toEqual({ featureLevel, upgradeFeatureLevel: FEATURE_LEVEL, shardUpgrade: 'needed' });
+  expect(await status(layout, true)).toMatchObject({ shardUpgrade: 'running' });
+  await upgrade();
+  expect(await status(LAYOUT_VERSION)).toMatchObject({ featureLevel: FEATURE_LEVEL, shardUpgrade: '' });
+  expect(FEATURE_LEVELS.at(-1)).toMatchObject({ level: FEATURE_LEVEL, shardLayout: LAYOUT_VERSION });
+});
+
+it.each([ENGINE_0_3, ENGINE_0_6])('migrates nothing beside an older engine', async (older) => {
+  await create(POOL_0_1);
+  await expect(upgrade(older)).rejects.toThrow('rank 1 runs an older release');
+  expect(sent).not.toContain('POOL_TGT_UPGRADE');
+  expect(await status(LAYOUT_VERSION)).toMatchObject({ featureLevel: 2 });
+});
+
+it('records the level only when all shards have been migrated', async () => {
+  await create(POOL_0_3);
+  await expect(upgrade({ POOL_TGT_UPGRADE: 'AGAIN' })).rejects.toMatchObject({ der: 'AGAIN' });
+  expect(await fixture.service.read(recordedLevel)).toBe(0);
+});
+
+it('serves a pool of level 6, and refuses one of a later release', async () => {
+  await create(POOL_0_7);
+  await fixture.restart();
+  expect(await fixture.replica.serve((service) => service.read(recordedLevel))).toBe(6);
+  await fixture.service.change(async (tx) => tx.update(RDB_ROOT, rdbStringKey('feature_level'), Buffer.of(99, 0, 0, 0)));
+  await fixture.restart();
+  await expect(fixture.replica.serve((service) => service.read(recordedLevel))).rejects.toThrow(/DER_DF_INCOMPT.*feature level 99/);
+});
+
+it('extends a pool that has bounded arrays only to engines that know them', async () => {
+  await create(POOL_0_7);
+  const extend = (): Promise<unknown> => poolExtend(fixture.service, fixture.op(), { ranks: [2], targetsPerRank: 2, faultDomains: [] });
+  engines(ENGINE_0_3);
+  await expect(extend()).rejects.toThrow('rank 2 runs an older release; upgrade it to 0.4.0');
+  engines(ENGINE_0_6);
+  await extend();
+});
+
+it('gives a new pool without a level bounded arrays once all its engines have replied, and for good', async () => {
+  await create(UNCHECKED);
+  expect([await hasBounds(SILENT), await hasBounds(ENGINE_0_6), await hasBounds(SILENT)]).toEqual([false, true, true]);
+});
+
+it.each([
+  ['an older pool', POOL_0_3],
+  ['a new pool with an older engine', UNCHECKED],
+])('gives %s bounded arrays only by an upgrade', async (_, records) => {
+  await create(records);
+  expect([await hasBounds(ENGINE_0_3), await hasBounds()]).toEqual([false, false]);
+  await upgrade();
+  expect(await hasBounds()).toBe(true);
+});
