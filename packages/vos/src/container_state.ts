@@ -3,7 +3,6 @@ import { DaosError, EPOCH_MAX, type Epoch, type Uuid } from '@daos/common';
 import { Exclusion } from './aggregate/exclusion.js';
 import { HistoryCost } from './aggregate/history_cost.js';
 import { ChangeLog } from './changes/change_log.js';
-import { Superseded } from './superseded/superseded.js';
 import type { VosContainerChange } from './container_changes.js';
 import { ActiveRows } from './dtx/active_rows.js';
 import { CommittedRows } from './dtx/committed_rows.js';
@@ -76,7 +75,6 @@ export class Container {
     private readonly garbage: Garbage,
     readonly usage: Usage,
     lastWrite: Epoch = 0n,
-    readonly superseded = new Superseded(),
   ) {
     this.lastWrite = lastWrite;
     this.no = row.no;
@@ -107,6 +105,7 @@ export class Container {
   setHae(epoch: Epoch): void {
     if (epoch <= this.row.hae) return;
     this.historyCost.aggregated();
+    this.usage.reclaimable.aggregated(epoch);
     this.change({ hae: epoch });
   }
 

@@ -2,7 +2,6 @@ import { DaosError, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import type { Vea } from '@daos/vea';
 
-import { Superseded } from './superseded/superseded.js';
 import { ChangeLog } from './changes/change_log.js';
 import { ContainerHandle } from './container.js';
 import { ContainerChanges, type VosContainerChange } from './container_changes.js';
@@ -39,7 +38,6 @@ export class PoolHandle implements VosPool {
   private readonly containers = new Map<Uuid, OpenContainer>();
   private readonly changes = new ContainerChanges();
   /** Has every container, open or not. The scheduler polls `query`, which therefore counts these and never reads the index. */
-  private readonly superseded = new Map<Uuid, Superseded>();
   private readonly usages = new Map<Uuid, Usage>();
   private readonly rows: ContainerRows;
   private isClosed = false;
@@ -60,8 +58,8 @@ export class PoolHandle implements VosPool {
     for (const of of this.rows.list()) {
       const row = this.rows.get(of);
       this.changes.put({ uuid: of, hae: row?.hae ?? 0n, lastWrite });
-      this.superseded.set(of, new Superseded(lastWrite));
       if (row) this.usages.set(of, this.usageOf(row.no).load());
+      this.usages.get(of)?.reclaimable.unknownUntil(lastWrite);
     }
     if (!isReadOnly) garbage.start();
   }
@@ -74,7 +72,6 @@ export class PoolHandle implements VosPool {
     const no = this.store.heads.takeNo();
     new ChangeLog(this.store, no).markComplete();
     this.rows.put(uuid, { no, hae: 0n, objectCount: 0, globalStable: 0n, dtxNewestForgotten: 0n });
-    this.superseded.set(uuid.toLowerCase(), new Superseded());
     this.usages.set(uuid.toLowerCase(), this.usageOf(no).create());
     await this.store.umem.durable();
   }
@@ -86,10 +83,8 @@ export class PoolHandle implements VosPool {
     if (!container) {
       const row = this.rows.get(uuid);
       if (!row) throw new DaosError('NONEXIST', `container ${uuid} is not in pool ${this.uuid}`);
-      const superseded = this.superseded.get(known) ?? new Superseded();
-      this.superseded.set(known, superseded);
       const usage = this.usages.get(known) ?? this.usageOf(row.no).load();
-      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, usage, this.changes.take(known), superseded);
+      container = new OpenContainer(this.store, known, this.rows, row, this.garbage, usage, this.changes.take(known));
       this.containers.set(known, container);
     }
     const state = container;
@@ -114,7 +109,6 @@ export class PoolHandle implements VosPool {
     this.store.heads.writeBack();
     this.rows.remove(uuid);
     this.changes.forget(uuid.toLowerCase());
-    this.superseded.delete(uuid.toLowerCase());
     this.usages.delete(uuid.toLowerCase());
     this.garbage.condemn(row.no);
     await this.store.umem.durable();
@@ -143,8 +137,8 @@ export class PoolHandle implements VosPool {
   }
 
   supersededEpoch(container: Uuid, tier: VosTier): Epoch {
-    const superseded = this.superseded.get(container.toLowerCase());
-    const epochs = this.tiersThatRelieve(tier).map((of) => superseded?.epochOf(of) ?? 0n);
+    const usage = this.usages.get(container.toLowerCase());
+    const epochs = this.tiersThatRelieve(tier).map((of) => usage?.reclaimable.epochOf(of) ?? 0n);
     return epochs.reduce((a, b) => (a > b ? a : b));
   }
 
@@ -174,7 +168,7 @@ export class PoolHandle implements VosPool {
       ...(space.isShared && { sharedRoom: space.sharedRoom }),
       isDiskFull: this.store.umem.shortage !== undefined,
       vea: freeSpace && { attributes: freeSpace.attributes, statistics: freeSpace.statistics() },
-      containerCount: this.superseded.size,
+      containerCount: this.usages.size,
       layoutVersion,
       formatVersion,
       compat,

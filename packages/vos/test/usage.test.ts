@@ -1,11 +1,16 @@
 import { ObjectType, generateOid, objectClassParse, type Iod } from '@daos/common';
 import { seededRandom, systemClock } from '@daos/gurt';
 import { byTier, seedsOf } from '@daos/gurt/testing';
+import { jest } from '@jest/globals';
 
+import { KeyScan } from '../src/usage/key_scan.js';
 import { USAGE_PER_KEY_BYTES, usageShareOf } from '../src/usage/charges.js';
 import { HASHED, MIB, TestObject, TestPool, array, bytes, single, unitOid } from './fixture.js';
 import { stateOf } from '../src/container.js';
-import { ScrubMode, Scrubber, vosScrubSource, type VosContainer } from '../src/index.js';
+import { DTX_WIDE } from '../src/dtx/handle.js';
+import { DtxHandle, ScrubMode, Scrubber, vosScrubSource, type VosContainer } from '../src/index.js';
+import { EMPTY } from '../src/layout/bytes.js';
+import { DkeyHead, ObjectHead } from '../src/layout/head.js';
 import { LmdbUmem } from '../src/umem/lmdb_umem.js';
 
 let test: TestPool;
@@ -13,7 +18,10 @@ let test: TestPool;
 beforeEach(async () => {
   test = await TestPool.create();
 });
-afterEach(() => test.destroy());
+afterEach(() => {
+  jest.restoreAllMocks();
+  return test.destroy();
+});
 
 const KEY_BYTES = 2 * USAGE_PER_KEY_BYTES + 11;
 const keyOf = (n: number) => bytes(`${10_000 + n}`);
@@ -110,6 +118,50 @@ describe('the use of a container', () => {
     expect(container.usage).toMatchObject({ usedBytes: 0, retainedBytes: 3000 * KEY_BYTES, isExact: true });
     await container.aggregate({ lo: 0n, hi: 3n });
     expect(container.usage).toMatchObject({ usedBytes: 0, retainedBytes: 0, isExact: true });
+  });
+
+  it.each(['alone', 'in one transaction'])('falls when dkeys are punched %s, without a count of their akeys', async (how) => {
+    const { uuid } = await filled(10);
+    const container = (await test.crash()).containerOpen(uuid);
+    await put(container, 1, 2n);
+    const scans = jest.spyOn(KeyScan.prototype, 'atOnce');
+    const membership = { targetCount: 1, groupCount: 1, flags: DTX_WIDE, bytes: new Uint8Array(0) };
+    const epoch = test.now + 10n;
+    const handle = how === 'alone' ? undefined : new DtxHandle({ id: { uuid, hlc: epoch }, epoch, modificationCount: 3, membership });
+    for (const n of [0, 1, 2]) {
+      const request = { oid: unitOid(1), flavours: HASHED, flags: 0, dkey: keyOf(n), epoch: handle ? epoch : epoch + BigInt(n) };
+      await container.punch(request, handle);
+    }
+    expect([scans.mock.calls.length, container.usage.usedBytes]).toEqual([0, 7 * KEY_BYTES]);
+    expect(await container.countUsage()).toBe(7 * KEY_BYTES);
+  });
+
+  it.each<[string, (object: TestObject) => Promise<unknown>]>([
+    ['has grown', (object) => object.updateSingle(3n, keyOf(0), bytes('b'), 'more')],
+    ['has a newer value', (object) => object.updateSingle(9n, keyOf(0), bytes('a'), 'newer')],
+    ['was punched with its object', (object) => object.punch(3n)],
+    ['has lost a version', ({ container }) => container.discard({ lo: 2n, hi: 2n }).then(() => container.settleUsage())],
+  ])('is exact after the punch of a dkey that %s', async (_, change) => {
+    const container = await test.newContainer();
+    const object = new TestObject(container);
+    await Promise.all([put(container, 0), put(container, 1), object.updateSingle(2n, keyOf(0), bytes('c'), 'second')]);
+    await change(object);
+    await object.punch(5n, keyOf(0));
+    expect(container.usage).toMatchObject({ isExact: true, usedBytes: await container.countUsage() });
+  });
+
+  it('is read from the rows of 0.7.0, and not from a dkey whose object an earlier release has rewritten', async () => {
+    const { ledger, store } = stateOf(await test.newContainer());
+    const objectRow = Buffer.from(`000000000002${'00'.repeat(36)}01`, 'hex');
+    const dkeyRow = Buffer.from('00000000000300010000000064010b', 'hex');
+    const usedBytes = (object: Buffer, dkey: Buffer) =>
+      ledger.usedBytesOf(
+        ObjectHead.decode(1, EMPTY, 0, EMPTY, object, store.umem),
+        DkeyHead.decode(2, bytes('d'), 0, EMPTY, dkey, store.umem),
+      );
+    expect(usedBytes(objectRow, dkeyRow)).toBe(267);
+    expect(usedBytes(objectRow.subarray(0, -1), dkeyRow)).toBeUndefined();
+    expect(usedBytes(objectRow, dkeyRow.subarray(0, -2))).toBeUndefined();
   });
 
   it('reports old versions as retained until aggregation removes them', async () => {

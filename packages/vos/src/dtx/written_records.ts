@@ -45,7 +45,7 @@ export class WrittenRecords {
       meter.ledger.distrust();
       remove();
     } else if (record.kind !== 'log') meter.values(path as AkeyPath, record.kind === 'extent' ? record : undefined, remove);
-    else if (head.log.at(record.epoch)?.punchMinor) meter.punch(path, record.epoch, remove);
+    else if (head.log.at(record.epoch)?.punchMinor) meter.unpunch(path, remove);
     else meter.creation(path, remove);
   }
 

@@ -59,6 +59,7 @@ export function lastOf({ object, dkey, akey }: KeyPath): Head {
  * Stored as: no u48 | highest write epoch u64 | log entries u32 | log | epoch of the last synchronization u64 | used bytes f64 | stored
  * bytes f64. Releases before 0.5.0 ignore the last two, and end the row behind the log or the epoch: what is missing is 0.
  * The highest committed epoch u64 follows only if it is not the highest write epoch; releases before 0.7.0 ignore it.
+ * So they do a last byte, 1, which is there for `hasDkeyTallies`.
  */
 const OBJECT_FIXED_BYTES = 18;
 /** Where the highest epoch of a stored object's modifications stands. */
@@ -80,6 +81,8 @@ export class ObjectHead extends Head {
   /** Its `Tally`, which only `Ledger` changes. */
   usedBytes = 0;
   storedBytes = 0;
+  /** `DkeyHead.usedBytes` applies. That ends when the object is punched, or when an earlier release changes its use and so rewrites this row. */
+  hasDkeyTallies = true;
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): ObjectHead {
     const view = viewOf(bytes);
@@ -94,6 +97,7 @@ export class ObjectHead extends Head {
     }
     const committedAt = end + SYNC_BYTES + TALLY_BYTES;
     head.maxCommitted = bytes.length >= committedAt + COMMITTED_BYTES ? view.getBigUint64(committedAt) : head.maxWrite;
+    head.hasDkeyTallies = (bytes.length - committedAt) % COMMITTED_BYTES === 1;
     return head;
   }
 
@@ -106,9 +110,8 @@ export class ObjectHead extends Head {
   }
 
   override get encodedBytes(): number {
-    return (
-      OBJECT_FIXED_BYTES + this.log.encodedBytes + SYNC_BYTES + TALLY_BYTES + (this.maxCommitted < this.maxWrite ? COMMITTED_BYTES : 0)
-    );
+    const optionalBytes = (this.maxCommitted < this.maxWrite ? COMMITTED_BYTES : 0) + (this.hasDkeyTallies ? 1 : 0);
+    return OBJECT_FIXED_BYTES + this.log.encodedBytes + SYNC_BYTES + TALLY_BYTES + optionalBytes;
   }
 
   override encode(_into: Uint8Array, view: DataView): void {
@@ -120,6 +123,7 @@ export class ObjectHead extends Head {
     view.setFloat64(end + SYNC_BYTES, this.usedBytes);
     view.setFloat64(end + SYNC_BYTES + 8, this.storedBytes);
     if (this.maxCommitted < this.maxWrite) view.setBigUint64(end + SYNC_BYTES + TALLY_BYTES, this.maxCommitted);
+    if (this.hasDkeyTallies) view.setUint8(this.encodedBytes - 1, 1);
   }
 }
 
@@ -142,14 +146,22 @@ export const AKEY_VALUES_AT = 14;
 /** Where the highest epoch of a stored akey's values stands. */
 export const AKEY_MAX_EPOCH_AT = 20;
 
-/** Stored as: no u48 | key bytes u16 | log entries u32 | log | key. */
+export const DKEY_USED_BYTES_MAX = 0xffff;
+const DKEY_TALLY_BYTES = 2;
+
+/** Stored as: no u48 | key bytes u16 | log entries u32 | log | key | used bytes u16, if known. Releases before 0.7.0 ignore the last. */
 export class DkeyHead extends Head {
+  /** Of this key and all below it, so that its punch reads no other row. See `Ledger.usedBytesOf`. */
+  usedBytes: number | undefined;
   /** In memory only: index key of an akey that was there when one was looked for last. */
   akeyFound: Uint8Array | undefined;
 
   static decode(parent: number, key: Uint8Array, hash: number, indexKey: Uint8Array, bytes: Uint8Array, source: SegmentSource): DkeyHead {
     const view = viewOf(bytes);
-    return new DkeyHead(parent, key, hash, indexKey, KeyRecord.no(view), DkeyHead.logOf(bytes, source, view));
+    const head = new DkeyHead(parent, key, hash, indexKey, KeyRecord.no(view), DkeyHead.logOf(bytes, source, view));
+    const end = DKEY_LOG_AT + IncarnationLog.bytesFor(KeyRecord.logCount(view)) + KeyRecord.keyBytes(view);
+    if (bytes.length === end + DKEY_TALLY_BYTES) head.usedBytes = view.getUint16(end);
+    return head;
   }
 
   /** The log of a stored dkey. */
@@ -165,14 +177,16 @@ export class DkeyHead extends Head {
   }
 
   override get encodedBytes(): number {
-    return KeyRecord.FIXED_BYTES + this.log.encodedBytes + this.key.length;
+    return KeyRecord.FIXED_BYTES + this.log.encodedBytes + this.key.length + (this.usedBytes === undefined ? 0 : DKEY_TALLY_BYTES);
   }
 
   override encode(into: Uint8Array, view: DataView): void {
     setU48(view, 0, this.no);
     view.setUint16(6, this.key.length);
     view.setUint32(8, this.log.countField);
-    into.set(this.key, this.log.encode(view, KeyRecord.FIXED_BYTES));
+    const keyAt = this.log.encode(view, KeyRecord.FIXED_BYTES);
+    into.set(this.key, keyAt);
+    if (this.usedBytes !== undefined) view.setUint16(keyAt + this.key.length, this.usedBytes);
   }
 }
 

@@ -65,8 +65,9 @@ export class Punch {
     try {
       this.scope.checkFree(request.oid, dkey);
       if (handle?.isWide) this.scope.checkNewest({ oid: request.oid, flavours, iods: akeys?.map(wholeAkey) ?? [], dkey });
-      if (!dkey) this.punchObject(request);
-      else if (!akeys) this.punchDkey(request, dkey);
+      const isNewest = handle?.isWide === true && !isReplay;
+      if (!dkey) this.punchObject(request, isNewest);
+      else if (!akeys) this.punchDkey(request, dkey, isNewest);
       else this.punchAkeys(request, dkey, akeys, isReplay);
       this.scope.succeed();
     } catch (error) {
@@ -75,7 +76,7 @@ export class Punch {
     return umem.durable();
   }
 
-  private punchObject(request: VosPunch): void {
+  private punchObject(request: VosPunch, isNewest: boolean): void {
     const { scope } = this;
     const target = this.findObject(request);
     if (request.flags & Cond.PUNCH) scope.reads(TsLevel.OBJECT);
@@ -85,14 +86,13 @@ export class Punch {
     if (scope.handle) scope.handle.mustCommitNow = true;
     const object = this.objectFor(request, target);
     // before `touched`: a punch above the object's last write is known to hide everything
-    scope.log({ object }, true);
+    scope.logPunch({ object }, isNewest);
     this.touched(object);
     scope.wrote(object.no);
     this.container.changes.note(scope.epoch, object, undefined);
-    this.countPunched(target);
   }
 
-  private punchDkey(request: VosPunch, key: Uint8Array): void {
+  private punchDkey(request: VosPunch, key: Uint8Array, isNewest: boolean): void {
     const { scope } = this;
     const object = this.findObject(request);
     this.parse(object);
@@ -103,11 +103,10 @@ export class Punch {
     scope.apply(request.oid, key);
     const parent = this.objectFor(request, object);
     const dkey = this.dkeyFor(request, parent, target, key);
-    scope.log({ object: parent, dkey }, true);
+    scope.logPunch({ object: parent, dkey }, isNewest);
     this.touched(parent);
     scope.wrote(parent.no, dkey.no);
     this.container.changes.note(scope.epoch, parent, dkey);
-    this.countPunched(target);
   }
 
   private punchAkeys(request: VosPunch, key: Uint8Array, akeys: readonly Uint8Array[], isReplay: boolean): void {
@@ -157,13 +156,11 @@ export class Punch {
         heads.modified(own);
         container.meter.added(path);
       }
-      scope.log(path, true);
+      scope.logPunch(path);
     });
-    for (const target of targets) this.countPunched(target);
     // created at this very epoch: it stays, empty
     const { epoch, minor, identity } = scope;
-    if (becomesEmpty && head.log.mayWrite({ epoch, minor, isPunch: true, owner: identity }))
-      scope.log({ object: parent, dkey: head }, true);
+    if (becomesEmpty && head.log.mayWrite({ epoch, minor, isPunch: true, owner: identity })) scope.logPunch({ object: parent, dkey: head });
   }
 
   private findObject({ oid }: VosPunch): Target {
@@ -258,11 +255,6 @@ export class Punch {
     to.space(Space.AKEY).u48(no).toPrefixEnd();
     yield* umem.range({ from: akeyFound ? from.assign(akeyFound) : from.space(Space.AKEY).u48(no), to });
     if (akeyFound) yield* umem.range({ from: from.space(Space.AKEY).u48(no), to: to.assign(akeyFound) });
-  }
-
-  private countPunched({ state }: Target): void {
-    if (!mayExist(state)) return;
-    this.container.superseded.punched(this.scope.epoch);
   }
 
   private touched(object: ObjectHead): ObjectHead {

@@ -16,7 +16,6 @@ import { EXTENT_RECORDS_MAX } from '../value/extents.js';
 import { ValueRecord, type DataPiece } from '../value/value_record.js';
 import { checkDistinctAkeys, checkExtentsApart, checkIods, checkValues, checkWriteEpoch } from './arguments.js';
 import { checkNotCorrupt } from './check_corrupt.js';
-import { countSuperseded } from '../superseded/count_superseded.js';
 import { ownedBy, type Place, type Placement } from './space/placement.js';
 import { ALONGSIDE_BYTES_MAX, UpdateSpace } from './space/update_space.js';
 import { WriteScope } from './write_scope.js';
@@ -253,7 +252,6 @@ export class Update {
       this.logCreation(path, exists, !head);
       const sums = request.checksums?.[i];
       const value = request.values[i] ?? EMPTY;
-      if (exists) countSuperseded(container, akey, iod, epoch);
       if (iod.type === IodType.SINGLE) this.applySingle(iod, path, value, sums, nextPlace);
       else this.applyArray(iod, path, state.punch, value, sums, nextPlace);
       heads.modified(akey);
@@ -279,7 +277,7 @@ export class Update {
   private logCreation(path: KeyPath, exists: boolean, isNew: boolean): void {
     if (isNew) this.container.meter.added(path);
     const lo = this.creationFrom(exists);
-    if (lo !== undefined) this.scope.log(path, false, lo);
+    if (lo !== undefined) this.scope.logCreation(path, lo);
   }
 
   private made<H extends Head>(head: H, tsPlace: number): H {

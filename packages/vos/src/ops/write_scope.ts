@@ -165,18 +165,25 @@ export class WriteScope {
     if (this.handle) this.owner = this.target.dtx.ownerFor(this.handle, oid, dkey);
   }
 
-  /** Logs a punch, or a creation unless there is one from epoch `lo` on. True when that changed the log. */
-  log(path: KeyPath, isPunch: boolean, lo = this.epoch): boolean {
+  /** Logs a creation unless there is one from epoch `lo` on. */
+  logCreation(path: KeyPath, lo: Epoch): void {
+    this.target.meter.creation(path, () => this.log(path, false, lo));
+  }
+
+  /** `isNewest`: `checkNewest` has found nothing that the punch would leave visible. */
+  logPunch(path: KeyPath, isNewest = false): void {
+    const { epoch } = this;
+    this.target.meter.punch(path, epoch, isNewest || epoch > path.object.maxWrite, () => this.log(path, true, epoch));
+  }
+
+  private log(path: KeyPath, isPunch: boolean, lo: Epoch): void {
     const { epoch, minor, owner } = this;
-    const { meter } = this.target;
     const head = lastOf(path);
-    const write = (): LogAction => head.log.write({ epoch, minor, isPunch, owner, lo });
-    const action = isPunch ? meter.punch(path, epoch, write) : meter.creation(path, write);
-    if (action === LogAction.NONE) return false;
+    const action = head.log.write({ epoch, minor, isPunch, owner, lo });
+    if (action === LogAction.NONE) return;
     if (owner !== 0 && action === LogAction.INSERT) this.record({ kind: 'log', place: head, path, epoch, minor, lo: 0n, hi: 0n });
     this.target.heads.modified(head);
     this.target.historyCost.passed(head.log.count, true);
-    return true;
   }
 
   /** Raises an object's modification epoch; an abort takes that back. */

@@ -3,7 +3,7 @@ import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
 import { Pacer, type SliceOptions } from '../aggregate/pacer.js';
 import { ChildRows } from '../aggregate/rows.js';
 import type { Container } from '../container_state.js';
-import { ObjectHead, type DkeyHead, type KeyPath } from '../layout/head.js';
+import { DkeyHead, ObjectHead, type KeyPath } from '../layout/head.js';
 import { PREFIX_BYTES } from '../layout/heads.js';
 import { IndexKey } from '../layout/index_key.js';
 import { Space } from '../layout/spaces.js';
@@ -138,12 +138,21 @@ class UsageCount implements CountUnderWay {
         const path = dkeyPathOf(object, row, store.umem);
         const tally = new KeyScan(meter.present, 'both').atOnce(path);
         this.dkeys.last = row.key;
+        this.checkTally(path, tally);
         if (!tally) return this.largeDkey(path);
         addTo(this.dkeys, tally.usedBytes, tally.storedBytes);
         if (this.pacer.spend('scan')) return this.pacer.pause();
       }
     }
     return undefined;
+  }
+
+  /** A change of an unknown amount leaves the tallies of dkeys outdated. */
+  private checkTally({ object, dkey }: KeyPath, counted: Tally | undefined): void {
+    if (!object.hasDkeyTallies || dkey?.usedBytes === undefined || dkey.usedBytes === counted?.usedBytes) return;
+    if (counted && this.ledger.isExact(object)) this.errors++;
+    const head = this.container.heads.current(dkey);
+    if (head instanceof DkeyHead) this.ledger.dropTally(head);
   }
 
   private async largeDkey(path: KeyPath): Promise<void> {
@@ -156,7 +165,7 @@ class UsageCount implements CountUnderWay {
 
   private adopt(object: ObjectHead): void {
     const { ledger, dkeys, isEstimate } = this;
-    const wasExact = ledger.usage.isTrusted && !ledger.isMarked(object);
+    const wasExact = ledger.isExact(object);
     if (wasExact && (isEstimate || isSame(dkeys, object))) return;
     if (wasExact) this.errors++;
     // the head of an earlier release grows

@@ -12,7 +12,7 @@ import { PRESENT, piecesBytes, type Present } from './present.js';
 /** Rows of one akey that are read in one step. */
 const STEP_ROWS = 64;
 /** Rows that are read without a pause: some milliseconds. */
-const ROWS_AT_ONCE_MAX = 2048;
+export const ROWS_AT_ONCE_MAX = 2048;
 
 /** Yields the number of rows of each step. */
 type Steps = Generator<number, void>;

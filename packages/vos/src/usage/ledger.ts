@@ -1,4 +1,4 @@
-import type { DkeyHead, ObjectHead } from '../layout/head.js';
+import { DKEY_USED_BYTES_MAX, type DkeyHead, type ObjectHead } from '../layout/head.js';
 import { EMPTY } from '../layout/bytes.js';
 import { unitOidDecode } from '../layout/unit_oid.js';
 import type { Store } from '../store.js';
@@ -30,6 +30,25 @@ export class Ledger {
   add(object: ObjectHead, dkey: DkeyHead | undefined, usedBytes: number, storedBytes: number): void {
     for (const count of this.counts) count.objectChanged(object, dkey, usedBytes, storedBytes);
     this.adjust(object, usedBytes, storedBytes);
+    if (usedBytes === 0 || dkey?.usedBytes === undefined) return;
+    const sum = dkey.usedBytes + usedBytes;
+    // kept only where the row is written anyway, so a dkey that keeps growing pays for one more write in all
+    if (dkey.isDirty && sum >= 0 && sum <= DKEY_USED_BYTES_MAX) dkey.usedBytes = sum;
+    else this.dropTally(dkey);
+  }
+
+  /** Undefined when the rows below the dkey have to be read. */
+  usedBytesOf(object: ObjectHead, dkey: DkeyHead): number | undefined {
+    return object.hasDkeyTallies && this.isExact(object) ? dkey.usedBytes : undefined;
+  }
+
+  dropTally(dkey: DkeyHead): void {
+    this.store.heads.modified(dkey);
+    dkey.usedBytes = undefined;
+  }
+
+  isExact(object: ObjectHead): boolean {
+    return this.usage.isTrusted && !this.isMarked(object);
   }
 
   /** Changes an object's tally, and the total with it. */

@@ -2,12 +2,15 @@ import { isDaosError, type Epoch } from '@daos/common';
 
 import type { PunchMark } from '../ilog/punch_mark.js';
 import type { AkeyHead, AkeyPath, KeyPath } from '../layout/head.js';
-import type { IndexRange } from '../value/extent/extent_ref.js';
+import { isParity, type IndexRange } from '../value/extent/extent_ref.js';
 import type { ValueRecord } from '../value/value_record.js';
 import { USAGE_PER_RECORD_BYTES, keyCharge, type Tally } from './charges.js';
-import { KeyScan } from './key_scan.js';
+import { KeyScan, ROWS_AT_ONCE_MAX } from './key_scan.js';
 import type { Ledger } from './ledger.js';
 import type { Present } from './present.js';
+
+/** Of a key that has too many rows to be measured. */
+const LARGE_KEY_BYTES_MIN = ROWS_AT_ONCE_MAX * USAGE_PER_RECORD_BYTES;
 
 /**
  * Measures what a modification touches before and after it, and enters the difference into the ledger. What is too large or cannot be read
@@ -21,6 +24,7 @@ export class Meter {
 
   /** The path's last key has just been added to the index, with an empty log. */
   added({ object, dkey, akey }: KeyPath): void {
+    if (dkey && !akey && object.hasDkeyTallies) dkey.usedBytes = 0;
     if (dkey) this.ledger.add(object, dkey, 0, akey ? keyCharge(akey.key) - USAGE_PER_RECORD_BYTES : keyCharge(dkey.key));
   }
 
@@ -32,14 +36,22 @@ export class Meter {
     return result;
   }
 
-  /** Adds a punch to the log of the path's last level, or removes one. */
-  punch<T>(path: KeyPath, epoch: Epoch, change: () => T): T {
-    const before = path.dkey ? this.scan(path, 'used')?.usedBytes : path.object.usedBytes;
-    const result = change();
-    const after = before === undefined ? undefined : this.scan(path, 'used')?.usedBytes;
-    if (before !== undefined && after !== undefined && before > after) this.ledger.usage.backlog.add(epoch, before - after);
+  /** Adds a punch to the log of the path's last level. `hidesAll`: nothing below that level is newer. */
+  punch(path: KeyPath, epoch: Epoch, hidesAll: boolean, change: () => void): void {
+    const before = this.usedBytes(path);
+    change();
+    if (!path.dkey) path.object.hasDkeyTallies = false;
+    const after = hidesAll || before === undefined ? 0 : this.scan(path, 'used')?.usedBytes;
+    const hiddenBytes = before === undefined ? LARGE_KEY_BYTES_MIN : Math.max(0, before - (after ?? 0));
+    if (hiddenBytes > 0 || !this.ledger.isExact(path.object)) this.ledger.usage.reclaimable.deleted(epoch, hiddenBytes);
     this.enter(path, before, after, 0);
-    return result;
+  }
+
+  /** Removes a punch from that log. */
+  unpunch(path: KeyPath, change: () => void): void {
+    const before = this.usedBytes(path);
+    change();
+    this.enter(path, before, before === undefined ? undefined : this.scan(path, 'used')?.usedBytes, 0);
   }
 
   /** Stores a version of a single value, or an extent. */
@@ -50,11 +62,14 @@ export class Meter {
     const range = record.isExtent ? record : undefined;
     const isOnTop = record.epoch > akey.maxEpoch && record.epoch > punch.epoch;
     const before = this.visibleBytes(akey, punch, range);
+    // a parity shard keeps a copy of a partial write only until its stripe is encoded again
+    const isCopy = before === 0 && range !== undefined && !isParity(range.lo) && isParity(extents.bounds(akey)?.hi ?? 0n);
     const stored = this.storedBytes;
     if (range) extents.write(akey, record);
     else singles.write(akey, record);
-    if (before) this.ledger.usage.backlog.add(record.epoch, USAGE_PER_RECORD_BYTES + before);
-    this.enter(path, before, isOnTop ? record.dataBytes : this.visibleBytes(akey, punch, range), this.storedBytes - stored);
+    const after = isOnTop ? record.dataBytes : this.visibleBytes(akey, punch, range);
+    this.superseded(record, isCopy ? record.dataBytes : (before ?? 0) + record.dataBytes - (after ?? 0));
+    this.enter(path, before, after, this.storedBytes - stored);
   }
 
   /** Changes the records in a range of an array, or without one those of a single value. */
@@ -80,6 +95,20 @@ export class Meter {
     const tally = path.dkey ? this.scan(path, 'both') : path.object;
     this.enter(path, tally?.usedBytes, 0, -(tally?.storedBytes ?? 0));
     if (!path.dkey) this.ledger.unmark(path.object.key);
+  }
+
+  /** Of the path's last level and all below it. */
+  private usedBytes(path: KeyPath): number | undefined {
+    const { object, dkey, akey } = path;
+    if (!dkey) return object.usedBytes;
+    return (akey ? undefined : this.ledger.usedBytesOf(object, dkey)) ?? this.scan(path, 'used')?.usedBytes;
+  }
+
+  private superseded({ epoch, size }: ValueRecord, bytes: number): void {
+    if (bytes <= 0) return;
+    const { reclaimable } = this.ledger.usage;
+    if (size === 0) reclaimable.deleted(epoch, bytes);
+    else reclaimable.overwritten(epoch, USAGE_PER_RECORD_BYTES + bytes, this.present.store.data.takes(bytes) ? 'nvme' : 'scm');
   }
 
   private get storedBytes(): number {

@@ -4,8 +4,8 @@ import { getU48, setU48, viewOf } from '../layout/bytes.js';
 import { IndexKey } from '../layout/index_key.js';
 import { Space } from '../layout/spaces.js';
 import type { Umem } from '../umem/umem.js';
-import { Backlog } from './backlog.js';
 import type { Tally } from './charges.js';
+import { Reclaimable } from './reclaimable.js';
 
 /** The space that a container takes on one shard, without redundancy. */
 export interface VosUsage {
@@ -19,7 +19,7 @@ export interface VosUsage {
   readonly isExact: boolean;
   /** The sum of all increases of `usedBytes` since the shard was opened. */
   readonly writtenBytes: number;
-  /** What was overwritten or punched above an epoch since the shard was opened, with redundancy. */
+  /** What was overwritten or punched above an epoch since the shard was opened, and awaits aggregation. With redundancy. */
   supersededBytes(above: Epoch): number;
   /** @deprecated Use `usedBytes`. */
   readonly lowBytes: number;
@@ -36,7 +36,7 @@ const TRUSTED = 2;
 export class Usage implements VosUsage {
   /** The sum of the shares of all objects' tallies. */
   readonly total: Tally = { usedBytes: 0, storedBytes: 0 };
-  readonly backlog = new Backlog();
+  readonly reclaimable = new Reclaimable();
   /** Objects that have to be counted again. */
   markedCount = 0;
   isCounted = false;
@@ -77,7 +77,7 @@ export class Usage implements VosUsage {
   }
 
   supersededBytes(above: Epoch): number {
-    return this.backlog.bytesAbove(above);
+    return this.reclaimable.bytesAbove(above);
   }
 
   /** For a new container. */

@@ -1,4 +1,5 @@
-import { MIB, TestObject, TestPool, array, bytes } from '../fixture.js';
+import { Reclaimable } from '../src/usage/reclaimable.js';
+import { MIB, TestObject, TestPool, array, bytes } from './fixture.js';
 
 describe('the estimate of superseded space', () => {
   let test: TestPool;
@@ -32,6 +33,27 @@ describe('the estimate of superseded space', () => {
     expect(epochs()).toEqual([5n, 5n]);
     await object.punch(6n, d);
     expect(epochs()).toEqual([6n, 6n]);
+  });
+
+  it('ignores writes into the gaps of a sparse array', async () => {
+    for (const [i, at] of [0, 4, 2].entries()) await extent(BigInt(1 + i), at * MIB);
+    expect(epochs()).toEqual([0n, 0n]);
+  });
+
+  it('counts the copies of partial writes beside parity, which encoding replaces', async () => {
+    await object.update(1n, d, [array(a, 1, [1n << 63n, MIB])], [Buffer.alloc(MIB)]);
+    await extent(2n, 0);
+    expect(epochs()).toEqual([0n, 2n]);
+  });
+
+  it('tells old from recent space after any number of overwrites', () => {
+    const reclaimable = new Reclaimable();
+    for (let epoch = 1n; epoch <= 100_000n; epoch++) reclaimable.overwritten(epoch, MIB, 'nvme');
+    expect(reclaimable.bytesAbove(20_000n) / (80_000 * MIB)).toBeCloseTo(1, 1);
+    reclaimable.aggregated(50_000n);
+    expect(reclaimable.bytesAbove(0n) / (50_000 * MIB)).toBeCloseTo(1, 1);
+    reclaimable.aggregated(100_000n);
+    expect(reclaimable.bytesAbove(0n)).toBe(0);
   });
 
   it('adds small overwrites up', async () => {
