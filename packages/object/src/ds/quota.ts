@@ -1,4 +1,4 @@
-import type { ObjectId } from '@daos/common';
+import type { Iod, ObjectId } from '@daos/common';
 import type { QuotaCharge } from '@daos/container/ds';
 import type { EcStripe, VosObjects, VosUpdate } from '@daos/vos';
 
@@ -8,8 +8,6 @@ import type { Admitted, ObjTarget } from './target.js';
 
 /** The type, and the user's bits, in the high word of an object ID. */
 const IDENTITY_MASK = 0xff00_0000_ffff_ffffn;
-/** The widest field of an inode. */
-const FIELD_BYTES_MAX = 8n;
 
 /** What an update writes in one shard. */
 export type ShardUpdate = Pick<VosUpdate, 'oid' | 'flavours' | 'dkey' | 'iods'>;
@@ -25,7 +23,7 @@ export class Charge implements QuotaCharge {
   ) {}
 
   get isEssential(): boolean {
-    return this.isRemovalOrLock || this.bytes === 0 || this.updates.every((update) => this.changesFields(update));
+    return this.isRemovalOrLock || this.bytes === 0;
   }
 
   get isGranted(): boolean {
@@ -36,20 +34,20 @@ export class Charge implements QuotaCharge {
     return this.updates.some((update) => this.container.addsUse?.(update, stripeOf(update.oid.oid)) ?? true);
   }
 
+  amendsRecords(): boolean {
+    return this.updates.every((update) => this.amends(update));
+  }
+
   canWait(): boolean {
     return canRetry(this.write);
   }
 
-  /**
-   * `chmod` and `touch` overwrite fields of an inode. They may append its access time, which is stored only once it differs, and record
-   * the times of its directory under the private dkey.
-   */
-  private changesFields(update: ShardUpdate): boolean {
+  /** A record is an object's private dkey, or an array value under a named dkey. Integer dkeys hold the chunks of bulk data. */
+  private amends(update: ShardUpdate): boolean {
     if (update.flavours.dkey === 'uint64') return false;
     if (Buffer.compare(update.dkey, PRIVATE_DKEY) === 0) return true;
-    if (!update.iods.every(({ size, recxs }) => size === 1 && recxs.every(({ nr }) => nr <= FIELD_BYTES_MAX))) return false;
-    const iods = update.iods.map((iod) => ({ ...iod, recxs: iod.recxs.slice(0, 1) }));
-    return this.container.addsUse?.({ ...update, iods }) === false;
+    const overwrites = (iod: Iod): boolean => this.container.addsUse?.({ ...update, iods: [iod] }) === false;
+    return update.iods.every((iod) => iod.recxs.some((recx) => overwrites({ ...iod, recxs: [recx] })));
   }
 }
 

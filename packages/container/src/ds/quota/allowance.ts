@@ -24,6 +24,8 @@ export interface QuotaCharge {
   readonly isGranted: boolean;
   /** False when it only replaces current values. It is asked only when the quota would hold the modification up. */
   addsUse?(stripeOf: (oid: ObjectId) => EcStripe | undefined): boolean;
+  /** It changes existing records in place, and may extend them. If it is small, it may use the reserve too. */
+  amendsRecords?(): boolean;
   /** Its client has the time for another attempt. */
   canWait?(): boolean;
 }
@@ -101,7 +103,8 @@ export class Allowance implements Spent {
   /** Charges a modification, or returns its failure: DER_QUOTA_LIMIT, or DER_UPDATE_AGAIN when it has to wait. */
   refusal(charge: QuotaCharge): Promise<never> | undefined {
     const { bytes, isGranted } = charge;
-    if (this.host.lag.isBehind && !isGranted && !mayUseReserve(charge) && charge.canWait?.()) return Promise.reject(this.reclaiming());
+    const isExempt = isGranted || (charge.isEssential && bytes <= ESSENTIAL_BYTES_MAX);
+    if (this.host.lag.isBehind && !isExempt && charge.canWait?.()) return Promise.reject(this.reclaiming());
     if (this.fitsSlices(charge)) {
       this.admittedBytes += Math.max(KEYS_BYTES, bytes);
       if (this.ofQuota.isHalfSpent(this) || this.ofTotal.isHalfSpent(this)) void this.renew();
@@ -138,7 +141,7 @@ export class Allowance implements Spent {
   }
 
   private fitsReserve(charge: QuotaCharge): boolean {
-    return mayUseReserve(charge) && this.reserveBytes > 0;
+    return this.reserveBytes > 0 && charge.bytes <= ESSENTIAL_BYTES_MAX && (charge.isEssential || charge.amendsRecords?.() === true);
   }
 
   /** Essential modifications overwrite or remove what they write. Those that only pretend make the container grow, and get no more. */
@@ -200,8 +203,4 @@ export class Allowance implements Spent {
 
 function areSame(a: Limits | undefined, b: Limits | undefined): boolean {
   return a?.quotaBytes === b?.quotaBytes && a?.totalQuotaBytes === b?.totalQuotaBytes;
-}
-
-function mayUseReserve({ isEssential, bytes }: QuotaCharge): boolean {
-  return isEssential && bytes <= ESSENTIAL_BYTES_MAX;
 }
