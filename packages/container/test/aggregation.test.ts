@@ -12,14 +12,9 @@ import { vosChanges } from '@daos/vos/internal';
 import { jest } from '@jest/globals';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
+import type { AggregatorTurns, ContHistory } from '../src/ds/aggregate/host.js';
 import { TURN_MS } from '../src/ds/aggregate/pass.js';
-import {
-  AGGREGATOR_TIMING,
-  PoolAggregator,
-  SLOWED_REST_MS,
-  type AggregatorTurns,
-  type ContHistory,
-} from '../src/ds/aggregate/pool_aggregator.js';
+import { AGGREGATOR_TIMING, PoolAggregator, SLOWED_REST_MS } from '../src/ds/aggregate/pool_aggregator.js';
 
 const GAP = 5n;
 const OID = { oid: { oid: { hi: 0n, lo: 1n }, shard: 0, layoutVersion: 1 } };
@@ -459,6 +454,7 @@ describe('aggregation of a pool on one target', () => {
           uuid: vos.uuid,
           containersChanged: () => vos.containersChanged(),
           query: () => vos.query(),
+          containerUsage: () => undefined,
           supersededEpoch: () => 0n,
           hastenRelease: () => false,
           containersToBackfill: () => [],

@@ -74,6 +74,19 @@ describe('lazy aggregation', () => {
     expect(questions.length).toBeLessThan(8);
   });
 
+  it('does not run beside clients for a small deletion, however much new data they write', async () => {
+    aggregator = aggregatorOf(5n, false);
+    const container = vos.containerOpen(uuid);
+    for (const [key, size] of [1, ...new Array<number>(8).fill(4 * MIB)].entries()) {
+      const where = { ...AT, dkey: Buffer.from(`key ${key}`) };
+      const iods = [{ akey: Buffer.from('a'), type: IodType.SINGLE, size, recxs: [] }];
+      await container.update({ ...where, epoch: ++now, iods, values: [Buffer.alloc(size)] });
+      if (size === 1) await container.punch({ ...where, epoch: ++now });
+      await aggregator.round();
+    }
+    expect(questions).toEqual([]);
+  });
+
   it('wakes once in 10 s while nothing is written, and at once when a snapshot is deleted', async () => {
     aggregator = aggregatorOf(secondsToEpochs(20), true);
     aggregator.start();

@@ -7,7 +7,7 @@ import { ReqType, XstreamScheduler } from '@daos/engine';
 import { until } from '@daos/gurt/testing';
 import { ScrubMode, vosPoolCreate, vosPoolOpen, type ScrubSettings, type VosPool } from '@daos/vos';
 
-import type { ContHistory } from '../src/ds/aggregate/pool_aggregator.js';
+import type { ContHistory } from '../src/ds/aggregate/host.js';
 import { PoolScrub } from '../src/ds/scrub/pool_scrub.js';
 
 const HISTORY: ContHistory = {

@@ -1,6 +1,6 @@
 import type { Epoch } from '@daos/common';
 
-import type { AggregatorTiming } from './aggregate/pool_aggregator.js';
+import type { AggregatorTiming } from './aggregate/host.js';
 
 /** How the container module works, where that is not as the environment says. For tests. */
 export interface ContModuleOptions {

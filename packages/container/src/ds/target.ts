@@ -9,7 +9,7 @@ import { CachedStanding } from './admission/cached_standing.js';
 import { OpenContainer, TargetHandle } from './admission/target_handle.js';
 import type { StripeEncoding } from './aggregate/encoding.js';
 import type { AggregationHold } from './aggregate/holds.js';
-import type { ContHistory } from './aggregate/pool_aggregator.js';
+import type { ContHistory } from './aggregate/host.js';
 import { startAggregation, type TargetAggregation } from './aggregate/target_aggregation.js';
 import type { ContGrant } from './cont_service.js';
 import type { DsContHandle } from './handle.js';

@@ -1,7 +1,7 @@
 import { DaosError, type Epoch, type Uuid } from '@daos/common';
 import type { VosContainer } from '@daos/vos';
 
-import type { ContHistory } from '../aggregate/pool_aggregator.js';
+import type { ContHistory } from '../aggregate/host.js';
 import { LeaderQuery } from './leader_query.js';
 
 type SnapshotList = Pick<ContHistory, 'now' | 'snapshots'>;

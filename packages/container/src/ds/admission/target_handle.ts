@@ -3,7 +3,7 @@ import type { TargetXstream } from '@daos/engine';
 import type { DsPoolChild } from '@daos/pool/ds';
 import type { VosContainer, VosObjects } from '@daos/vos';
 
-import type { ContHistory } from '../aggregate/pool_aggregator.js';
+import type { ContHistory } from '../aggregate/host.js';
 import type { ContGrant } from '../cont_service.js';
 import type { DsContHandle } from '../handle.js';
 import type { Allowance } from '../quota/allowance.js';

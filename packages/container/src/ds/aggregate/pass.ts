@@ -1,12 +1,16 @@
 /** After this long, a pass makes way for other containers. */
 export const TURN_MS = 250;
 
+/** How a pass continues after a slice. */
+export type Pace = 'tight' | 'slack' | 'stop';
+
 /**
  * The aggregation of one container, as a coroutine: it runs only within `turn`, and keeps its place in between. Once stopped, it needs
  * no turn to end.
  */
 export class Pass {
-  isSlowed = false;
+  /** It does not wait for an idle target. */
+  isUrgent = false;
   isDone = false;
   private readonly stopped = new AbortController();
   private done: Promise<void> | undefined;

@@ -10,7 +10,8 @@ import { aggregationHistory } from '../undo/aggregation_history.js';
 import type { StripeEncoding } from './encoding.js';
 import { aggregationGap, poolWideGap } from './gap.js';
 import type { AggregationHold } from './holds.js';
-import { AGGREGATOR_TIMING, PoolAggregator, type AggregatorTiming, type ContHistory } from './pool_aggregator.js';
+import type { AggregatorTiming, ContHistory } from './host.js';
+import { AGGREGATOR_TIMING, PoolAggregator } from './pool_aggregator.js';
 
 type HistoryListener = (pool: Uuid, container: Uuid, history: ContHistory) => void;
 

@@ -2,7 +2,7 @@ import { ChecksumType, ContProp, DaosError, type Uuid } from '@daos/common';
 import { decodeU64 } from '@daos/pool/ds';
 import type { RdbTx } from '@daos/rdb';
 
-import type { ContHistory } from '../aggregate/pool_aggregator.js';
+import type { ContHistory } from '../aggregate/host.js';
 import { contNumber } from '../cont_props.js';
 import type { ContService } from '../cont_service.js';
 import { ContKey, contPath } from '../layout.js';

@@ -13,7 +13,7 @@ import {
   type VosPool,
 } from '@daos/vos';
 
-import type { ContHistory } from '../aggregate/pool_aggregator.js';
+import type { ContHistory } from '../aggregate/host.js';
 import { untilAborted } from '../background.js';
 import { ReadRepair } from './read_repair.js';
 import { ScrubTelemetry } from './telemetry.js';

@@ -3,7 +3,7 @@ import { IdleWatch, RasId, RasSeverity, RasType, ReqType, raiseRas, type TargetX
 import { POOL_CHILDREN, dsPoolDrainSelf, type DsPoolChild } from '@daos/pool/ds';
 import { SCRUB_DISABLED_VARIABLE, ScrubMode, type ScrubPlace, type ScrubValue } from '@daos/vos';
 
-import type { ContHistory } from '../aggregate/pool_aggregator.js';
+import type { ContHistory } from '../aggregate/host.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
 import { PoolScrub } from './pool_scrub.js';
 

@@ -1,7 +1,7 @@
 import { DaosError } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 
-import type { ContHistory } from '../aggregate/pool_aggregator.js';
+import type { ContHistory } from '../aggregate/host.js';
 import { isAborted, type Rewrite } from '../snapshot/rewrite.js';
 import { ContTargetOp, type ContUuids } from '../target_op.js';
 import type { ServingCheck } from './serve.js';
