@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { open } from 'node:fs/promises';
 
 import { DaosError } from '@daos/common';
-import { Semaphore } from '@daos/gurt';
+import { Semaphore, assert } from '@daos/gurt';
 
 import type { BlockIo, WriteRun } from '../block_io.js';
 import { openIo, type OpenIoOptions } from '../open_io.js';
@@ -138,6 +138,7 @@ export class BlobIo implements BlockIo {
     if (this.isMapInDoubt) await this.store.rewrite(this.path, this.map);
     this.isMapInDoubt = false;
     const { extents, units } = this.map;
+    assert(units[unit] === UnitState.UNUSED, 'a unit that may hold data is never zeroed');
     await this.device.zero(locate(extents, unit * UNIT_BYTES, UNIT_BYTES));
     const file = await open(this.path, 'r+');
     try {

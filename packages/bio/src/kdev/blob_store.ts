@@ -3,13 +3,13 @@ import { mkdir, open, readFile, readdir, rename } from 'node:fs/promises';
 import { basename, dirname, join, relative, resolve } from 'node:path';
 
 import { DaosError, isDaosError, isNoRoom, isUuid, pause, type Uuid } from '@daos/common';
-import { getLogger, replaceFile, syncFolder } from '@daos/gurt';
+import { assert, getLogger, replaceFile, syncFolder } from '@daos/gurt';
 import { fileTryLock, replaceReserved } from '@daos/native/internal';
 
 import { ByteRanges, type ByteRange } from '../byte_ranges.js';
 import { StaleDataError } from '../stale_data.js';
 import { BlobCatalog, ignoreMissing, type CatalogEntry } from './blob_catalog.js';
-import { blobMapDecode, blobMapEncode, blobMapRebuilt, type BlobMap } from './blob_map.js';
+import { blobMapDecode, blobMapEncode, blobMapRebuilt, unitCount, type BlobMap } from './blob_map.js';
 import { checkHolds, labelRaised } from './device_age.js';
 import { extentBytes, locate } from './extents.js';
 import { CLUSTER_BYTES, RawDevice, withDevice, type DeviceLabel } from './raw_device.js';
@@ -154,7 +154,10 @@ export class BlobStore {
       const generation = state.generation + 1;
       await this.save({ ...state, generation }, catalog.entries);
       await device.writeLabel(labelRaised(label, generation, catalog.entries));
-      const map = await mapWith(locate(free, 0, wanted), generation);
+      const added = locate(free, 0, wanted);
+      assertUnused(added, device, catalog);
+      const map = await mapWith(added, generation);
+      assert(map.generation === generation, 'a map has the generation of its last allocation');
       await this.writeMap(path, map, { ...state, generation }, catalog);
       return map;
     });
@@ -207,6 +210,7 @@ export class BlobStore {
 
   /** The draft is where the catalog does not look. */
   private async writeMap(path: string, map: BlobMap, state: StoreState, catalog: BlobCatalog): Promise<void> {
+    assert(map.units.length === unitCount(map.extents), 'a map has a state for each unit');
     const draft = join(this.directory, 'draft');
     await replaceFile(draft, blobMapEncode(map));
     await rename(draft, path);
@@ -257,6 +261,17 @@ function freeRanges({ space }: RawDevice, { entries, unknown: [unknown] }: BlobC
   free.add(space.start, space.end);
   for (const { start, end } of entries.flatMap(({ extents }) => extents)) free.remove(start, end);
   return free.list();
+}
+
+function assertUnused(added: readonly ByteRange[], { space }: RawDevice, { entries }: BlobCatalog): void {
+  const used = entries.flatMap(({ extents }) => extents);
+  for (const { start, end } of added) {
+    assert(space.start <= start && end <= space.end, 'a blob lies between the labels and the end of its device');
+    assert(
+      used.every((other) => Math.min(end, other.end) <= Math.max(start, other.start)),
+      'no space is given to two blobs',
+    );
+  }
 }
 
 async function readRecord<T>(magic: string, path: string): Promise<T> {

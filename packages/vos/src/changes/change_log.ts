@@ -1,4 +1,5 @@
 import { isDaosError, type Epoch, type EpochRange } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { EMPTY } from '../layout/bytes.js';
 import type { Head } from '../layout/head.js';
@@ -50,6 +51,7 @@ export class ChangeLog {
   /** Records a modification of a dkey, or without one of a whole object. */
   note(epoch: Epoch, object: Head, dkey: Head | undefined, needsVisit = true): void {
     if (!this.store.hasChangeLog) return;
+    assert(!dkey || dkey.parent === object.no, 'a change names a dkey of its own object');
     const key = dkey ? dkey.indexKey : EMPTY;
     const keyAt = dkey ? PREFIX_BYTES : 0;
     if (epoch < this.tick.lo || epoch > this.tick.hi || !this.row.fits(key.length - keyAt)) {
@@ -71,6 +73,7 @@ export class ChangeLog {
   writeBack(): void {
     if (!this.isDirty) return;
     const { bytes, length } = this.row;
+    assert(length > 0 && this.tick !== NO_EPOCHS, 'a pending row has changes, and is written before it is sealed');
     this.store.umem.put(this.rows.keyOf(ChangeRow.PENDING).u64(this.tick.lo).u48(this.rowNo), bytes, 0, length);
     this.isDirty = false;
     if (length >= EXTENDED_BYTES_MAX) this.tick = NO_EPOCHS;

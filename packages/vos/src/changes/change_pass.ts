@@ -1,4 +1,5 @@
 import type { Epoch, EpochRange } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { AggregateFlag, isIn, type AggregationContext } from '../aggregate/aggregation_context.js';
 import { EMPTY } from '../layout/bytes.js';
@@ -42,6 +43,7 @@ export class ChangePass {
   async run(visit: KeyVisit): Promise<void> {
     const { range, pacer, outcome } = this.work;
     const { rows } = this.log;
+    const isOutside = ({ epoch }: PendingChange): boolean => !isIn(range, epoch);
     await this.joinIntervals(visit);
     for (const row of rows.scan(rows.pendingSpan(range))) {
       if (noOfPendingRow(row) >= this.laterNo) continue;
@@ -54,6 +56,7 @@ export class ChangePass {
           if (!this.log.file(range.lo, change)) left.push(change);
         } else if (!(await this.settle(change, visit))) left.push({ ...change, needsVisit: true });
       }
+      assert(changes.filter(isOutside).length === left.filter(isOutside).length, 'a pass leaves the changes of other epochs pending');
       if (left.length < changes.length) rows.retain(row, left);
       if (pacer.spend('scan')) await pacer.pause();
     }

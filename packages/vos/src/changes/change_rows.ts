@@ -1,4 +1,5 @@
 import type { Epoch, EpochRange } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { EMPTY, copyBytes, getU48, viewOf } from '../layout/bytes.js';
 import { IndexKey } from '../layout/index_key.js';
@@ -158,6 +159,11 @@ export class ChangeRows {
 
   /** Reduces a pending row to some of its changes. */
   retain(row: UmemEntry, changes: readonly PendingChange[]): void {
+    const tick = epochOfRow(row);
+    assert(
+      changes.every(({ epoch }) => tick <= epoch && epoch <= tick + TICK_MASK),
+      'a pending row holds the changes of one tick',
+    );
     if (changes.length === 0) return this.remove(row);
     const value = new PendingRow();
     for (const { epoch, needsVisit, object, sortKey } of changes) value.add(epoch, needsVisit, object, sortKey, 0);

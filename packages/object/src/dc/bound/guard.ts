@@ -1,4 +1,5 @@
 import { DaosError, pause, type Epoch } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { FIRST_BOUND, boundFor } from '../../bound.js';
 import { ObjFlag } from '../../rpc.js';
@@ -78,6 +79,7 @@ export class BoundGuard {
     };
     const sessionFlags = flags & (ObjFlag.IN_SESSION | ObjFlag.GRANTED);
     const { tx, bound, mapVersion } = await dcTxRun(obj.cont, body, { timeoutMs, signal, sessionFlags });
+    assert(bound >= chunk, 'the bound covers a chunk before that is written');
     this.shared.seen = { bound, epoch: tx.epoch, mapVersion, untilMs: performance.now() + SEEN_MS_MAX };
   }
 }

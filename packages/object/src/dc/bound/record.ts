@@ -1,5 +1,6 @@
 // Operations on the record that holds an array's bound.
 import { DaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { BOUND_BYTES, BOUND_DKEY, BOUND_IOD, decodeBound, decodeChunk, encodeChunk } from '../../bound.js';
 import { TxOpKind } from '../../rpc.js';
@@ -19,7 +20,9 @@ export async function fetchBound(obj: DcObject, options: ObjOptions): Promise<bi
 }
 
 export function boundUpdate(obj: DcObject, bound: bigint): TxOperation {
-  return { ...operationOn(TxOpKind.UPDATE, obj, BOUND_DKEY), iods: [{ ...BOUND_IOD, size: BOUND_BYTES }], values: [encodeChunk(bound)] };
+  const value = encodeChunk(bound);
+  assert(decodeBound(value) === bound, 'a bound is a power of two, or covers all groups');
+  return { ...operationOn(TxOpKind.UPDATE, obj, BOUND_DKEY), iods: [{ ...BOUND_IOD, size: BOUND_BYTES }], values: [value] };
 }
 
 /** Fails the commit with DER_TX_RESTART if the array has a record. */

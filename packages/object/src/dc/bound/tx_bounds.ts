@@ -1,4 +1,5 @@
 import { Retry, isDaosError, objectIdToKey } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { BOUND_DKEY, FIRST_BOUND, NO_BOUND, boundFor } from '../../bound.js';
 import { TxOpKind } from '../../rpc.js';
@@ -29,6 +30,7 @@ export class TxBounds {
   /** Records a modification of a bounded array. */
   add(operation: TxOperation): void {
     const { obj, dkey, kind } = operation;
+    assert(obj.isBounded, 'only a bounded array gets a bound');
     const isPunch = kind === TxOpKind.PUNCH_OBJECT;
     const chunk = dkey && dkey !== BOUND_DKEY ? modifiedChunk(obj, dkey) : FIRST_BOUND;
     this.record.add(operation);
@@ -56,6 +58,7 @@ export class TxBounds {
     const widened = new Map<TxOperation, readonly number[]>();
     await forEachBounded(uses.length, async (i) => {
       const { obj, chunk, punchedChunk, punch } = uses[i] as Use;
+      assert(punch !== undefined || chunk > FIRST_BOUND, 'a write to the first chunk reads no bound');
       if (punch && punch.groups.length < obj.groupCount) {
         const isGuessed = isAssumed(punch) || small?.has(obj) === true;
         if (isGuessed) record.add(firstBoundExpectation(obj));

@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { DaosError, EPOCH_MAX, IodType, objectIdClass, type Epoch, type UnitOid } from '@daos/common';
+import { assert } from '@daos/gurt';
 import type { KeyFlavours, VosHistoryRow, VosShardPart, VosVersion } from '@daos/vos';
 
 import { Erasure } from '../../dc/ec/erasure.js';
@@ -77,6 +78,8 @@ class DkeyMerge {
     if (this.group.repairsUpTo !== undefined && plan.akeys.some(mayUndoDeletion)) return AMBIGUOUS;
     const { isUndecided, isUnverified } = comparison;
     const { cut } = plan.dkey;
+    assert(cut === EPOCH_MAX || this.group.repairsUpTo === undefined, 'a repair beside clients discards nothing');
+    assert(cut === EPOCH_MAX || plan.firstTorn === undefined, 'a dkey is rolled back only to a complete state');
     // Parity shards are the witnesses on which a repeat relies, so they change last.
     const members = plan.dkey.members.toSorted((a, b) => a.cell - b.cell);
     for (const member of members) await this.fill(member, plan);
@@ -137,6 +140,10 @@ class DkeyMerge {
   private async fill(member: Member, plan: DkeyPlan): Promise<void> {
     const marks = new MissingMarks(member, plan);
     const all = plan.akeys.flatMap((akey) => akey.fills.filter((fill) => fill.member === member).map((fill) => ({ ...fill, akey })));
+    for (const { epoch, size, source, akey } of all) {
+      assert(epoch <= plan.dkey.cut, 'a merge copies no write that it rolls back');
+      assert(source !== undefined || size === 0 || akey.torn.has(epoch), 'data without a source is reported as lost');
+    }
     if (all.length === 0 && marks.isEmpty) return;
     for (const akey of plan.akeys) if (hasOtherType(member, akey)) await this.group.deleteAkey(member.shard, this.key, akey.akey.key);
     const packer = new PartPacker(this.group.flavours, marks.object.added);
