@@ -2,6 +2,7 @@ import { alignedBuffer } from '@daos/native';
 
 import { DaosError } from '@daos/common';
 import { assert, memoryBudget } from '@daos/gurt';
+import { BufferPool as IdleBuffers } from '@daos/gurt/internal';
 
 /** Where buffers start: a page, which is what O_DIRECT and the kernel's zero-copy paths want. */
 export const BUFFER_ALIGNMENT_BYTES = 4096;
@@ -12,12 +13,10 @@ const POOL_BYTES_DEFAULT = 128 * 1024 * 1024;
 /** Callers that may wait for a buffer. */
 const WAITERS_MAX = 4096;
 
-/** Memory of one size class. The pool refers to it only while it is idle. */
+/** The record of a loan. Only its lease refers to it meanwhile, so its collection reveals a forgotten lease. */
 interface Slot {
-  readonly classBytes: number;
-  readonly space: Uint8Array;
-  /** The view handed out last: transfers of one size make no new one. */
-  view: Uint8Array;
+  readonly charge: { bytes: number };
+  buffer: Buffer | undefined;
 }
 
 interface Waiter {
@@ -64,21 +63,22 @@ export interface BufferPoolStatistics {
 }
 
 /**
- * Page-aligned buffers in classes of powers of two (4 KiB to 8 MiB), reused without garbage, bounded in all by
- * `bytesMax`. One pool per thread serves all data files (`BufferPool.ofThread`).
+ * Lends page-aligned buffers, at most `bytesMax` in all, and makes further callers wait. Those of 4 KiB to 8 MiB are reused. One pool per
+ * thread serves all data files (`BufferPool.ofThread`).
  */
 export class BufferPool {
   private static shared: BufferPool | undefined;
 
-  private readonly idle = new Map<number, Slot[]>();
+  private readonly idle = new IdleBuffers(Infinity, (bytes) => this.make(bytes));
+  /** Reused, so that a loan needs no registration of its own. */
+  private readonly slots: Slot[] = [];
   private readonly waiters: Waiter[] = [];
   private lentBytes = 0;
-  private idleBytes = 0;
   private made = 0;
   private forgotten = 0;
-  private readonly registry = new FinalizationRegistry<number>((classBytes) => {
+  private readonly registry = new FinalizationRegistry<Slot['charge']>(({ bytes }) => {
     this.forgotten++;
-    this.lentBytes -= classBytes;
+    this.lentBytes -= bytes;
     this.serveWaiters();
   });
 
@@ -91,8 +91,8 @@ export class BufferPool {
   }
 
   get statistics(): BufferPoolStatistics {
-    const { lentBytes, idleBytes, made, forgotten } = this;
-    return { lentBytes, idleBytes, made, forgotten };
+    const { lentBytes, idle, made, forgotten } = this;
+    return { lentBytes, idleBytes: idle.retainedBytes, made, forgotten };
   }
 
   /** A buffer of `bytes` bytes at once; undefined when the pool's limit is reached or others wait already. */
@@ -118,56 +118,37 @@ export class BufferPool {
 
   /** For `BufferLease` only. */
   giveBack(slot: Slot): void {
-    const { classBytes } = slot;
-    this.lentBytes -= classBytes;
-    assert(this.lentBytes >= 0, 'no more buffers come back than were lent');
-    if (classBytes <= POOLED_BYTES_MAX) {
-      this.idleBytes += classBytes;
-      const known = this.idle.get(classBytes);
-      if (known) known.push(slot);
-      else this.idle.set(classBytes, [slot]);
-    } else {
-      this.registry.unregister(slot);
-    }
+    const { buffer, charge } = slot;
+    this.lentBytes -= charge.bytes;
+    assert(buffer && this.lentBytes >= 0, 'no more buffers come back than were lent');
+    if (charge.bytes <= POOLED_BYTES_MAX) this.idle.give(buffer);
+    slot.buffer = undefined;
+    this.slots.push(slot);
     this.serveWaiters();
   }
 
   private takeWithin(bytes: number): BufferLease | undefined {
     const classBytes = classOf(bytes);
-    let slot = this.idle.get(classBytes)?.pop();
-    if (slot) {
-      this.idleBytes -= classBytes;
-    } else {
-      if (!this.makeRoom(classBytes)) return undefined;
-      slot = this.make(classBytes);
-    }
+    if (this.lentBytes + classBytes > this.bytesMax) return undefined;
+    const buffer = classBytes > POOLED_BYTES_MAX ? this.make(classBytes) : this.idle.take(classBytes);
     this.lentBytes += classBytes;
-    if (slot.view.length !== bytes) slot.view = slot.space.subarray(0, bytes);
-    return new BufferLease(slot.view, slot, this);
+    this.idle.shrinkTo(this.bytesMax - this.lentBytes);
+    const slot = this.slots.pop() ?? this.newSlot();
+    slot.buffer = buffer;
+    slot.charge.bytes = classBytes;
+    return new BufferLease(new Uint8Array(buffer.buffer, buffer.byteOffset, bytes), slot, this);
   }
 
-  private make(classBytes: number): Slot {
-    const space = alignedBuffer(classBytes, BUFFER_ALIGNMENT_BYTES);
-    const slot: Slot = { classBytes, space, view: space };
-    this.registry.register(slot, classBytes, slot);
+  private make(bytes: number): Buffer {
+    const { buffer, byteOffset } = alignedBuffer(bytes, BUFFER_ALIGNMENT_BYTES);
     this.made++;
-    return slot;
+    return Buffer.from(buffer, byteOffset, bytes);
   }
 
-  /** Lets go of idle buffers of other sizes, biggest first, until one more of `classBytes` fits. */
-  private makeRoom(classBytes: number): boolean {
-    if (this.lentBytes + classBytes > this.bytesMax) return false;
-    const sizes = [...this.idle.keys()].sort((a, b) => b - a);
-    for (const size of sizes) {
-      const slots = this.idle.get(size) ?? [];
-      while (this.lentBytes + this.idleBytes + classBytes > this.bytesMax) {
-        const slot = slots.pop();
-        if (!slot) break;
-        this.registry.unregister(slot);
-        this.idleBytes -= size;
-      }
-    }
-    return true;
+  private newSlot(): Slot {
+    const slot: Slot = { charge: { bytes: 0 }, buffer: undefined };
+    this.registry.register(slot, slot.charge);
+    return slot;
   }
 
   private serveWaiters(): void {

@@ -1,8 +1,8 @@
 import { DaosError } from '@daos/common';
 import { assert, getLogger, memoryBudget, RateLimit, systemClock, systemRandom } from '@daos/gurt';
+import { BufferPool } from '@daos/gurt/internal';
 
 import { uriOf } from './connection/address.js';
-import { BufferPool } from './connection/buffer_pool.js';
 import { BulkTable, type BulkHandle, type BulkPermission } from './bulk/bulk_handle.js';
 import { bulkTransfer, serveBulk, type BulkTransfer, type BulkTransferOptions } from './bulk/bulk_transfer.js';
 import { Call } from './call/call.js';

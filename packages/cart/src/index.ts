@@ -1,4 +1,4 @@
-export { BufferPool } from './connection/buffer_pool.js';
+export { BufferPool } from '@daos/gurt/internal';
 export { tagAddress, uriOf, type Address } from './connection/address.js';
 export { CartContext, cartClient, cartListen } from './context.js';
 export type { CartListenOptions, CartOptions } from './options.js';

@@ -1,3 +1,4 @@
 // For the packages of this project only: not part of the public API.
 export { setAssertionHandler } from './assert.js';
+export { BufferPool } from './buffer_pool.js';
 export { shellExports, shellWord } from './shell.js';

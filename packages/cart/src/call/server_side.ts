@@ -1,7 +1,7 @@
 import type { RateLimit } from '@daos/gurt';
+import type { BufferPool } from '@daos/gurt/internal';
 
 import type { Judge } from '../connection/caller_identity.js';
-import type { BufferPool } from '../connection/buffer_pool.js';
 import type { ConnectionSide } from '../connection/connection.js';
 import type { DeadlineTimer } from './deadline_timer.js';
 import type { FaultHook } from '../fault.js';

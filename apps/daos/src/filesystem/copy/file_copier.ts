@@ -1,7 +1,9 @@
+import { Semaphore } from '@daos/gurt';
+import { BufferPool } from '@daos/gurt/internal';
+
 import { CopyError, attempt, isHopeless } from './copy_error.js';
 import { pathOf, type ModePolicy, type SourceFile, type TargetFile, type TreeFolder } from './folder.js';
 import { attemptRead } from './replacement.js';
-import { BufferPool } from './slots.js';
 
 const KIB = 1024;
 const MIB = 1024 * KIB;
@@ -30,14 +32,14 @@ export interface FileStep {
 
 /** Copies the contents of files. What fails or ends half-way leaves no part of a file. */
 export class FileCopier {
-  private readonly small: BufferPool;
-  private readonly pieces = new BufferPool(PIECES_IN_FLIGHT, PIECE_BYTES);
+  private readonly buffers: BufferPool;
+  private readonly pieces = new Semaphore(PIECES_IN_FLIGHT);
 
   constructor(
     filesInFlight: number,
     private readonly signal: AbortSignal,
   ) {
-    this.small = new BufferPool(filesInFlight, SMALL_BYTES_MAX);
+    this.buffers = new BufferPool(filesInFlight * SMALL_BYTES_MAX + PIECES_IN_FLIGHT * PIECE_BYTES);
   }
 
   async copy(step: FileStep): Promise<void> {
@@ -48,7 +50,7 @@ export class FileCopier {
 
   /** Copies a file that fits one buffer; false when it turns out not to. */
   private async copySmall({ source, sourcePath, to, name, mode, policy, defer, onBytes }: FileStep): Promise<boolean> {
-    const buffer = await this.small.take();
+    const buffer = this.buffers.take(SMALL_BYTES_MAX);
     try {
       const length = await attemptRead('File read failed:', sourcePath, () => source.read(buffer, 0));
       if (length === buffer.length) return false;
@@ -58,7 +60,7 @@ export class FileCopier {
       onBytes(length);
       return true;
     } finally {
-      this.small.give(buffer);
+      this.buffers.give(buffer);
     }
   }
 
@@ -96,7 +98,8 @@ export class FileCopier {
         break;
       }
       if (offset >= size) break;
-      const buffer = await this.pieces.take();
+      await this.pieces.acquire();
+      const buffer = this.buffers.take(PIECE_BYTES);
       const piece = run
         .copy(buffer.subarray(0, Math.min(PIECE_BYTES, size - offset)), offset)
         .catch((error: unknown) => {
@@ -104,7 +107,8 @@ export class FileCopier {
         })
         .finally(() => {
           underWay.delete(piece);
-          this.pieces.give(buffer);
+          this.buffers.give(buffer);
+          this.pieces.release();
         });
       underWay.add(piece);
     }

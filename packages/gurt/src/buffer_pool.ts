@@ -10,15 +10,22 @@ export class BufferPool {
   private readonly free: Buffer[][] = Array.from({ length: SIZE_BITS_MAX + 1 }, () => []);
   private retained = 0;
 
-  constructor(private readonly retainedMax: number) {}
+  constructor(
+    private readonly retainedMax: number,
+    private readonly allocate: (bytes: number) => Buffer = (bytes) => Buffer.allocUnsafeSlow(bytes),
+  ) {}
+
+  get retainedBytes(): number {
+    return this.retained;
+  }
 
   /** `length` bytes with any content. */
   take(length: number): Buffer {
     const bits = sizeBits(length);
     const buffer = this.free[bits]?.pop();
-    if (!buffer) return Buffer.allocUnsafeSlow(1 << bits).subarray(0, length);
+    if (!buffer) return this.allocate(1 << bits).subarray(0, length);
     this.retained -= 1 << bits;
-    return buffer.length === length ? buffer : Buffer.from(buffer.buffer, 0, length);
+    return buffer.length === length ? buffer : Buffer.from(buffer.buffer, buffer.byteOffset, length);
   }
 
   /** Gives back what `take` returned, when nobody looks at it any more. */
@@ -29,6 +36,13 @@ export class BufferPool {
     if (!list || this.retained + size > this.retainedMax) return;
     this.retained += size;
     list.push(buffer);
+  }
+
+  /** Drops retained buffers, the largest first, until at most `bytes` are left. */
+  shrinkTo(bytes: number): void {
+    for (let bits = SIZE_BITS_MAX; bits >= SIZE_BITS_MIN && this.retained > bytes; bits--) {
+      while (this.retained > bytes && this.free[bits]?.pop()) this.retained -= 1 << bits;
+    }
   }
 }
 
