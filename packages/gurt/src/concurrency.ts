@@ -1,34 +1,32 @@
+import { Semaphore as Permits } from 'async-mutex';
+
 /** A counting semaphore. Waiters are admitted in the order of their arrival. */
 export class Semaphore {
-  private readonly waiting: (() => void)[] = [];
+  /** A release takes time in proportion to the free permits, so they are issued only when needed. */
+  private readonly permits = new Permits(0);
 
-  constructor(private free: number) {}
+  constructor(private unissued: number) {}
 
   /** Resolves with true when the caller has a permit, which it must `release`; with false if `signal` aborts before that. */
   acquire(signal?: AbortSignal): Promise<boolean> {
     if (signal?.aborted) return Promise.resolve(false);
-    if (this.free > 0) {
-      this.free--;
+    if (this.permits.isLocked() && this.unissued > 0) {
+      this.unissued--;
       return Promise.resolve(true);
     }
     return new Promise((resolve) => {
-      const leave = (): void => {
-        this.waiting.splice(this.waiting.indexOf(enter), 1);
-        resolve(false);
-      };
-      const enter = (): void => {
-        signal?.removeEventListener('abort', leave);
-        resolve(true);
-      };
-      this.waiting.push(enter);
+      const leave = (): void => resolve(false);
       signal?.addEventListener('abort', leave, { once: true });
+      void this.permits.acquire().then(() => {
+        signal?.removeEventListener('abort', leave);
+        if (signal?.aborted) this.release();
+        else resolve(true);
+      });
     });
   }
 
   release(): void {
-    const next = this.waiting.shift();
-    if (next) next();
-    else this.free++;
+    this.permits.release();
   }
 
   /** Runs `work` with a permit. */

@@ -1,18 +1,27 @@
+import { LRUCache } from 'lru-cache';
+
 import { assert } from './assert.js';
 
 /** A map that keeps the `limit` most recently used entries. */
 export class LruMap<K, V> {
-  /** Insertion order of the Map is the order of use, oldest first. */
-  private readonly entries = new Map<K, V>();
-  /** It is last in `entries`, if it is there. Moving an entry makes the Map allocate new tables. */
-  private newest: K | undefined;
+  /** The values are boxed, because the cache takes `undefined` for a deletion. */
+  private readonly entries: LRUCache<NonNullable<K>, readonly [V]>;
 
   /** `onEvict` sees entries that fall out at the limit, not those removed by `delete` or `clear`. */
   constructor(
     readonly limit: number,
-    private readonly onEvict?: (key: K, value: V) => void,
+    onEvict?: (key: K, value: V) => void,
   ) {
     assert(Number.isInteger(limit) && limit > 0, 'an LRU map holds at least one entry');
+    const disposeAfter = ([value]: readonly [V], key: K, reason: LRUCache.DisposeReason): void => {
+      if (reason === 'evict') onEvict?.(key, value);
+    };
+    // with `max`, an empty cache would take the memory of a full one
+    this.entries = new LRUCache<NonNullable<K>, readonly [V]>({
+      maxSize: limit,
+      sizeCalculation: () => 1,
+      ...(onEvict && { disposeAfter }),
+    });
   }
 
   get size(): number {
@@ -21,49 +30,37 @@ export class LruMap<K, V> {
 
   /** The value, which becomes the most recently used. */
   get(key: K): V | undefined {
-    const value = this.entries.get(key);
-    if (key !== this.newest && (value !== undefined || this.entries.has(key))) this.set(key, value as V);
-    return value;
+    return this.entries.get(key as NonNullable<K>)?.[0];
   }
 
   /** The value, leaving the order of use alone. */
   peek(key: K): V | undefined {
-    return this.entries.get(key);
+    return this.entries.peek(key as NonNullable<K>)?.[0];
   }
 
   has(key: K): boolean {
-    return this.entries.has(key);
+    return this.entries.has(key as NonNullable<K>);
   }
 
   set(key: K, value: V): void {
-    this.entries.delete(key);
-    this.entries.set(key, value);
-    this.newest = key;
-    if (this.entries.size > this.limit) this.evictOldest();
+    this.entries.set(key as NonNullable<K>, [value]);
   }
 
   delete(key: K): boolean {
-    return this.entries.delete(key);
+    return this.entries.delete(key as NonNullable<K>);
   }
 
   clear(): void {
     this.entries.clear();
   }
 
-  /** Keys from the least to the most recently used. */
+  /** Keys from the least to the most recently used. The current one may be deleted meanwhile. */
   keys(): IterableIterator<K> {
-    return this.entries.keys();
+    return this.entries.rkeys();
   }
 
+  /** The values at the time of the call, in the same order. */
   values(): IterableIterator<V> {
-    return this.entries.values();
-  }
-
-  private evictOldest(): void {
-    for (const [key, value] of this.entries) {
-      this.entries.delete(key);
-      this.onEvict?.(key, value);
-      return;
-    }
+    return Array.from(this.keys(), (key) => this.peek(key) as V).values();
   }
 }

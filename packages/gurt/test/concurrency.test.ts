@@ -16,6 +16,11 @@ describe('a semaphore', () => {
     expect(admitted).toEqual(['a', 'b']);
   });
 
+  it('may have no limit', async () => {
+    const semaphore = new Semaphore(Infinity);
+    expect(await Promise.all([1, 2].map((n) => semaphore.run(() => nextTurn(n))))).toEqual([1, 2]);
+  });
+
   it('gets its permit back from work that fails', async () => {
     const semaphore = new Semaphore(1);
     await expect(semaphore.run(() => Promise.reject(new Error('failed')))).rejects.toThrow('failed');

@@ -9,7 +9,7 @@ import type { SimThread } from './thread.js';
 const requireReal = createRequire(import.meta.url);
 /** Deterministic, so a program gets the real ones. */
 const PURE_MODULES = new Set([
-  ...['buffer', 'events', 'path', 'path/posix', 'readline', 'stream', 'stream/web'],
+  ...['buffer', 'diagnostics_channel', 'events', 'path', 'path/posix', 'readline', 'stream', 'stream/web'],
   ...['string_decoder', 'url', 'util', 'util/types', 'zlib'],
 ]);
 
