@@ -29,7 +29,7 @@ import {
   CONT_TGT_USAGE,
   CONT_USAGE_LIST,
 } from '../rpc.js';
-import type { ContHistory } from './aggregate/pool_aggregator.js';
+import type { ContHistory } from './aggregate/host.js';
 import type { ContGrant } from './cont_service.js';
 import type { FindContService } from './handlers.js';
 import { contHistory } from './ops/history.js';

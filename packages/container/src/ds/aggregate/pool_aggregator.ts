@@ -11,8 +11,6 @@ import { Progress } from './progress.js';
 import { Rests } from './rests.js';
 import { Schedule } from './schedule.js';
 
-export type { ContHistory } from './host.js';
-
 export const AGGREGATOR_TIMING: Omit<AggregatorTiming, 'gap'> = {
   roundMs: 2000,
   pressureRoundMs: 200,
