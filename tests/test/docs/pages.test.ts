@@ -57,6 +57,12 @@ describe('the Markdown pages', () => {
     expect(PAGES.filter((page) => page.startsWith('docs/') && !listed.has(page))).toEqual([]);
   });
 
+  it('of the manual name only source files that exist', () => {
+    const manual = PAGES.filter((page) => page.startsWith('docs/'));
+    const paths = manual.flatMap((page) => read(page).match(/(?<=`)(?:packages|apps|bindings|tests)\/[\w/.-]+\.ts(?=`)/g) ?? []);
+    expect(paths.filter((path) => !existsSync(join(WORKSPACE, path)))).toEqual([]);
+  });
+
   it('never run a program of this project with npx, which would look its name up in the npm registry', () => {
     const calls = PAGES.flatMap((page) =>
       (read(page).match(/\bnpx (?!--package \.\/|(?:jest|nx|tsc|eslint|prettier)\b)[\w@-]+/g) ?? []).map((call) => `${page}: ${call}`),
