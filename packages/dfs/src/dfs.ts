@@ -3,7 +3,6 @@ import { objectClassName, type ObjectId } from '@daos/common';
 
 import type { DfsDirectory } from './handles/directory.js';
 import type { DirectoryEntry, DirectoryEntryPlus } from './handles/listed.js';
-import { FileLink } from './entry.js';
 import { DfsError } from './error.js';
 import type { DfsFile, FileAccess } from './handles/file.js';
 import { permissions, type FileSystem } from './file_system.js';
@@ -15,6 +14,7 @@ import type { MkdirOptions, OpenOptions, SpecialOptions } from './names/create.j
 import { linkEntry } from './names/hard_link.js';
 import { removeEntry, type RemoveOptions } from './names/remove.js';
 import { exchangeEntries, renameEntry } from './names/rename.js';
+import { FileLink } from './namespace/lookup.js';
 import { PathEntries, spotOf, type PathSpot } from './path_entries.js';
 import { PathFiles, type PathOpenOptions } from './path_files.js';
 import { ENTRY, PathWalker, TARGET, type WalkOptions } from './path_walk.js';

@@ -1,16 +1,5 @@
-import type {
-  ArrayLink,
-  DaosObject,
-  FetchIod,
-  FetchedValue,
-  Lease,
-  LinkedValues,
-  SmallArray,
-  Transaction,
-  Tx,
-  UpdateIod,
-} from '@daos/client';
-import { DaosError, type Epoch, type ObjectId } from '@daos/common';
+import type { DaosObject, FetchIod, FetchedValue, Lease, SmallArray, Transaction, Tx, UpdateIod } from '@daos/client';
+import type { Epoch, ObjectId } from '@daos/common';
 import { decodeByteText, encodeByteText } from '@daos/gurt';
 
 import {
@@ -24,7 +13,6 @@ import {
   decodeOid,
   encodeInode,
   encodeOid,
-  isSymlink,
   littleEndian,
   splitTime,
   type Inode,
@@ -39,24 +27,10 @@ const OID_RECXS = [{ idx: BigInt(InodeOffset.OID), nr: BigInt(OID_BYTES) }] as c
 /** Only which object it is: changes of mode, owner and times do not touch it. */
 const OID_IOD: FetchIod = { akey: AKEY_INODE, type: 'array', recordSize: 1, recxs: OID_RECXS };
 
-/** With the target of a symlink. */
-export const ENTRY_IODS: readonly FetchIod[] = [INODE_IOD, { akey: AKEY_SYMLINK, type: 'single' }];
-
 /** What was found of an inode; undefined: nothing. */
 export function inodeOf(value: FetchedValue | undefined): Inode | undefined {
   const last = value?.present.at(-1);
   return last && value && decodeInode(value.data, Number(last.idx + last.nr));
-}
-
-/** The inode of an entry, undefined when there is none. */
-export async function entryFetch(folder: DaosObject, name: Buffer, tx?: Tx): Promise<Inode | undefined> {
-  const [value] = await folder.fetch(tx, name, [INODE_IOD]);
-  return inodeOf(value);
-}
-
-/** As `entryFetch` for each name, with one RPC per redundancy group. */
-export async function entryFetchMany(folder: DaosObject, names: readonly Buffer[], tx?: Tx): Promise<(Inode | undefined)[]> {
-  return (await folder.fetchMany(names, [INODE_IOD], { tx })).map(([value]) => inodeOf(value));
 }
 
 /** As `entryFetchOid` for each name, with one RPC per redundancy group. */
@@ -69,42 +43,6 @@ export async function entryFetchOids(folder: DaosObject, names: readonly Buffer[
 export async function entryFetchOid(folder: DaosObject, name: Buffer, tx?: Tx): Promise<ObjectId | undefined> {
   const [value] = await folder.fetch(tx, name, [OID_IOD]);
   return value === undefined || value.present.length === 0 ? undefined : decodeOid(value.data);
-}
-
-/** The inode and, in the same round trip, a symlink's target and what `link` asks for. */
-export async function entryFetchWithTarget(folder: DaosObject, name: Buffer, tx?: Tx, link?: ArrayLink): Promise<FoundEntry | undefined> {
-  const [found] = await entriesFetchLinked(folder, [name], ENTRY_IODS, link, tx);
-  const entry = entryOf(found?.values[0], found?.values[1]);
-  return entry && found?.array ? { inode: entry.inode, target: entry.target, small: found.array } : entry;
-}
-
-/** What is read of a small file together with its entry. */
-export const FileLink = {
-  STAT: { idOffset: InodeOffset.OID, contentBytesMax: 0 },
-  CONTENT: { idOffset: InodeOffset.OID, contentBytesMax: 64 * 1024 },
-} as const;
-
-/** Values of entries, of which the first is the inode, with what `link` asks for of small files. */
-export async function entriesFetchLinked(
-  folder: DaosObject,
-  names: readonly Buffer[],
-  iods: readonly FetchIod[],
-  link: ArrayLink | undefined,
-  tx: Tx | undefined,
-): Promise<LinkedValues[]> {
-  if (link && folder.fetchLinked) return folder.fetchLinked(tx, names, iods, link);
-  return Promise.all(names.map(async (name) => ({ values: await folder.fetch(tx, name, iods), isOnlyAkey: false, array: undefined })));
-}
-
-/** Decodes what was fetched with `ENTRY_IODS`. DER_IO for a damaged entry. */
-export function entryOf(value: FetchedValue | undefined, link: FetchedValue | undefined): FoundEntry | undefined {
-  const inode = inodeOf(value);
-  if (!inode) return undefined;
-  if (!isSymlink(inode)) return { inode, target: undefined };
-  if (link === undefined || link.size === 0 || link.size !== inode.valueLength) {
-    throw new DaosError('IO', 'the length of the stored symlink target does not match its inode');
-  }
-  return { inode, target: Buffer.from(link.data) };
 }
 
 /** Lets the transaction fail unless the entry names this object when it commits; undefined: unless there is no entry. No round trip. */
@@ -175,11 +113,6 @@ function iodsOf({ inode, target, xattrs }: WholeEntry): UpdateIod[] {
 
 export function xattrKey(name: string): Buffer {
   return Buffer.concat([XATTR_PREFIX, encodeByteText(name)]);
-}
-
-/** Removes an entry with its xattrs. */
-export async function entryRemove(tx: Tx, folder: DaosObject, name: Buffer): Promise<void> {
-  await folder.punchDkey(tx, name);
 }
 
 /** Fields of an inode that can change in place. */
@@ -260,7 +193,7 @@ export interface FoundEntry {
   /** The names of this file share its inode, and hold this id in place of the object's. */
   readonly sharedId?: ObjectId;
   /** The data of a small file, where it was read with the entry. */
-  readonly small?: SmallArray;
+  readonly small?: SmallArray | undefined;
 }
 
 /** Extended attributes by name, in byte text. */
@@ -270,24 +203,6 @@ export const NO_XATTRS: Xattrs = new Map();
 /** All that an entry holds: what a rename carries along. */
 export interface WholeEntry extends FoundEntry {
   readonly xattrs: Xattrs;
-}
-
-/** Everything below an entry, undefined when there is none. */
-export async function entryFetchWhole(folder: DaosObject, name: Buffer, tx: Tx): Promise<WholeEntry | undefined> {
-  const [entry, xattrs] = await Promise.all([entryFetchWithTarget(folder, name, tx), entryFetchXattrs(folder, name, tx)]);
-  return entry && { xattrs, ...entry };
-}
-
-/** The first name in a directory that is not among `ignored`, which are Latin-1. */
-export async function firstName(folder: DaosObject, tx: Tx | undefined, ignored?: ReadonlySet<string>): Promise<Buffer | undefined> {
-  let anchor: Uint8Array | undefined;
-  do {
-    const page = await folder.listDkeys(tx, ignored?.size ? { anchor } : { anchor, limit: 1 });
-    const found = page.items.map((key) => Buffer.from(key)).find((name) => !ignored?.has(name.toString('latin1')));
-    if (found) return found;
-    anchor = page.next;
-  } while (anchor);
-  return undefined;
 }
 
 export async function entryXattrNames(folder: DaosObject, name: Buffer, tx?: Tx): Promise<string[]> {

@@ -7,7 +7,7 @@ import { FolderCache } from './folder_cache.js';
 import { CHUNK_SIZE_MAX, EXTENSION_VERSION, OTYPE_DIRECTORY, OTYPE_FILE, SUPERBLOCK_DKEY, littleEndian } from './layout.js';
 import type { Inode, Superblock } from './layout.js';
 import { pathText, type PathLike } from './name.js';
-import { BrokenLinks } from './names/link.js';
+import { BrokenLinks } from './namespace/link.js';
 import { OidAllocator } from './oid_allocator.js';
 import { OpenInodes } from './open_inodes.js';
 import { DirectoryShares, NEAR_FILES_MAX } from './rules/directory_shares.js';

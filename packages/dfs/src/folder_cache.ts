@@ -3,7 +3,7 @@ import { LruMap } from '@daos/gurt';
 
 import type { DfsDirectory } from './handles/directory.js';
 import { PATH_BYTES_MAX } from './layout.js';
-import type { Link } from './names/link.js';
+import type { Link } from './namespace/link.js';
 
 /** Open folders that a mount keeps, so that a path costs one round trip and not one per component. */
 const FOLDERS_CACHED_MAX = 4096;

@@ -38,7 +38,7 @@ export { DfsSpecial } from './handles/special.js';
 export { DfsStat, type ContentState } from './stat.js';
 export { DfsSymlink } from './handles/symlink.js';
 export type { FoundEntry } from './entry.js';
-export { sharedName } from './names/shared_inodes.js';
+export { sharedName } from './namespace/shared_inodes.js';
 export { XattrStore } from './xattr.js';
 export type { RemoveOptions } from './names/remove.js';
 export type { RenameOptions } from './names/rename.js';

@@ -20,6 +20,6 @@ export {
   isDirectory,
   isFile,
 } from './layout.js';
-export { isInodeKey, isReference, sharedIdOf } from './names/shared_inodes.js';
+export { isInodeKey, isReference, sharedIdOf } from './namespace/shared_inodes.js';
 export { hintOf } from './rules/placement.js';
 export { effectiveTimes } from './stat.js';

@@ -3,7 +3,7 @@ import { Cond, isDaosError, objectIdParse, retrying, type Epoch, type ObjectId, 
 
 import { DfsDirectory } from './handles/directory.js';
 import { Dfs } from './dfs.js';
-import { entryFetch, entryWrite } from './entry.js';
+import { entryWrite } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
 import { FileSystem, checkDefaultClasses, classId, nowNs } from './file_system.js';
 import {
@@ -23,6 +23,7 @@ import {
   type Inode,
   type Superblock,
 } from './layout.js';
+import { entryFetch } from './namespace/lookup.js';
 import { effectiveGid, effectiveUid } from './process_user.js';
 import { newEntry } from './rules/new_entry.js';
 import { hintOf } from './rules/placement.js';

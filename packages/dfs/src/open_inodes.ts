@@ -3,7 +3,8 @@ import { objectIdEquals, objectIdToString, type ObjectId } from '@daos/common';
 
 import type { EntryPlace } from './handles/handle.js';
 import type { Inode } from './layout.js';
-import { findEntry, placeOf, sharedIdOf, sharedName } from './names/shared_inodes.js';
+import { findEntry } from './namespace/lookup.js';
+import { placeOf, sharedIdOf, sharedName } from './namespace/shared_inodes.js';
 
 /** What all users of one open file or directory share. */
 export class OpenInode {

@@ -1,14 +1,15 @@
 import type { Tx } from '@daos/client';
 
-import { entryFetchWithTarget, type FoundEntry } from './entry.js';
+import type { FoundEntry } from './entry.js';
 import { DfsError, type ErrnoName } from './error.js';
 import type { FileSystem } from './file_system.js';
 import type { DfsDirectory } from './handles/directory.js';
 import type { FileAccess } from './handles/file.js';
 import type { DfsHandle } from './handles/handle.js';
 import { pathText, type PathLike } from './name.js';
-import type { Spot } from './names/change.js';
-import { checkLinks, type Link } from './names/link.js';
+import type { Spot } from './namespace/change.js';
+import { checkLinks, type Link } from './namespace/link.js';
+import { findEntry } from './namespace/lookup.js';
 import { ENTRY, type Leaf, type PathWalker, type WalkOptions } from './path_walk.js';
 
 /** A name in a folder that a path leads to. */
@@ -105,7 +106,7 @@ export function spotOf({ folder, links, mustBeDirectory }: Leaf, name: Buffer, s
 }
 
 async function foundIn({ folder, name, found }: Leaf, syscall: string, path: PathLike, tx?: Tx): Promise<Found> {
-  const entry = name ? found : await entryFetchWithTarget(folder.place.folder, folder.place.name, tx);
+  const entry = name ? found : await findEntry({}, folder.place.folder, folder.place.name, tx);
   if (!entry) throw new DfsError('ENOENT', syscall, pathText(path));
   return { folder, name, found: entry };
 }

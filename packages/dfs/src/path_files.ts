@@ -1,9 +1,9 @@
-import { FileLink } from './entry.js';
 import { DfsError, notRegularFile } from './error.js';
 import type { FileSystem } from './file_system.js';
 import { DfsFile } from './handles/file.js';
 import { pathText, type PathLike } from './name.js';
 import { createFile, type OpenOptions } from './names/create.js';
+import { FileLink } from './namespace/lookup.js';
 import { spotOf, type PathEntries } from './path_entries.js';
 import { ENTRY, TARGET, type PathWalker } from './path_walk.js';
 

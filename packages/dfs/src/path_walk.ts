@@ -7,8 +7,8 @@ import type { FileSystem } from './file_system.js';
 import type { Way } from './folder_cache.js';
 import { PATH_BYTES_MAX, SYMLINK_DEPTH_MAX, isDirectory, isSymlink } from './layout.js';
 import { endsWithSlash, isDot, isDotDot, pathComponents, pathText, splitComponents, toBytes, type PathLike } from './name.js';
-import { BrokenLinks, checkLinks, unleased, whileLinksHold, type Link } from './names/link.js';
-import { findEntry, heldId } from './names/shared_inodes.js';
+import { BrokenLinks, checkLinks, unleased, whileLinksHold, type Link } from './namespace/link.js';
+import { findEntry } from './namespace/lookup.js';
 
 const SLASH = 0x2f;
 /** No character of a text takes more bytes. */
@@ -201,7 +201,7 @@ export class PathWalker {
       walk.links.push(opened.link);
       return { folder: opened };
     }
-    walk.links.push({ folder: folder.object, name, oid: heldId(found) });
+    walk.links.push(found);
     if (isSymlink(inode) && (wantsFolder || mustBeDirectory || walk.end === 'target')) return { target: toBytes(target ?? '') };
     if (!wantsFolder && (!mustBeDirectory || isDirectory(inode))) return { found };
     const code = isLast || walk.missing === 'any' ? 'ENOTDIR' : 'ENOENT';

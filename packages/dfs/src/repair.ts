@@ -3,14 +3,15 @@ import { objectIdType, type ObjectId } from '@daos/common';
 
 import type { DfsDirectory } from './handles/directory.js';
 import type { EntryPlace } from './handles/handle.js';
-import { entryChange, entryFetch } from './entry.js';
+import { entryChange } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
 import { checkedChunkSize, checkDefaultClasses, nowNs } from './file_system.js';
 import { AKEY_SYMLINK, OTYPE_FILE, ROOT_NAME, SPECIAL_TYPES, SUPERBLOCK_DKEY, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG } from './layout.js';
 import { decodeSuperblock, isFile, isSuperblockLost, type Inode } from './layout.js';
 import { fetchSuperblock, insertRoot, newSuperblock, readRoots, writeSuperblock, type DfsFormat } from './mount.js';
 import type { PathLike } from './name.js';
-import { isReference } from './names/shared_inodes.js';
+import { entryFetch } from './namespace/lookup.js';
+import { isReference } from './namespace/shared_inodes.js';
 
 /** Mends what no mount can: what a container has lost that says where its files are, and entries that say what is not so. */
 

@@ -2,14 +2,15 @@ import type { Tx } from '@daos/client';
 import { Cond, type ObjectId } from '@daos/common';
 import { encodeByteText } from '@daos/gurt';
 
-import { entryChange, entryFetch, entryFetchOid, entryFetchXattrs, entryXattrNames, xattrKey, type InodeChange } from './entry.js';
+import { entryChange, entryFetchOid, entryFetchXattrs, entryXattrNames, xattrKey, type InodeChange } from './entry.js';
 import { DfsError, dfsCall, unlessDer } from './error.js';
 import { nowNs, type FileSystem } from './file_system.js';
 import type { EntryPlace } from './handles/handle.js';
 import { XATTR_NAME_BYTES_MAX, XATTR_VALUE_BYTES_MAX } from './layout.js';
-import { changeNames } from './names/change.js';
-import type { Link } from './names/link.js';
-import { isSharedId, leadsTo, sharedName } from './names/shared_inodes.js';
+import { changeNames } from './namespace/change.js';
+import type { Link } from './namespace/link.js';
+import { entryFetch } from './namespace/lookup.js';
+import { isSharedId, leadsTo, sharedName } from './namespace/shared_inodes.js';
 import { ACCESS_ACL, isAcl, modeWithAcl, xattrInEffect } from './rules/acl.js';
 
 export interface SetXattrOptions {

@@ -1,7 +1,7 @@
 import { isDaosError } from '@daos/common';
 
 import { decodeInode, decodeSuperblock, encodeInode, encodeSuperblock, splitTime, type Inode } from '../src/layout.js';
-import { sharedIdOf, sharedName } from '../src/names/shared_inodes.js';
+import { sharedIdOf, sharedName } from '../src/namespace/shared_inodes.js';
 
 const inode: Inode = {
   mode: 0o100644,

@@ -30,7 +30,7 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
   await using files = await dfsMount(container, { mode: 'rw' });
   report('Iterating namespace and marking objects');
   const named = new Set([files.root.oid, files.root.place.folder.oid, files.fs.orphans.tableOid].map(objectIdToString));
-  const count = await markBelow(files.root, named, signal);
+  const count = await markBelow(files.fs, files.root.oid, named, signal);
   report(`marked ${count + 1} files/directories`);
   named.add(objectIdToString(container.namesOid));
   for await (const { oid } of container.names({ signal })) named.add(objectIdToString(oid));

@@ -18,9 +18,7 @@ export async function relink(files: Dfs, leaked: readonly string[], name: string
   const held = new Set<string>();
   for (const oid of leaked.map(objectIdParse)) {
     if (isFile(oid) || held.has(objectIdToString(oid))) continue;
-    const { root } = files;
-    const folder = root.child(root.entryPlace(objectIdToString(oid), 'opendir'), { ...root.inode, oid });
-    await markBelow(folder, held, signal);
+    await markBelow(files.fs, oid, held, signal);
   }
   const path = `${LOST_AND_FOUND}/${name}`;
   await files.mkdir(path, { recursive: true, mode: 0o700 });

@@ -1,13 +1,14 @@
 import type { ArrayLink, DaosObject, FileOp, SmallArray, Tx } from '@daos/client';
 import { objectIdEquals, type Epoch, type ObjectId } from '@daos/common';
 
-import { FileLink, entryChange, entryFetchXattr, givenFields, type FoundEntry, type InodeChange } from '../entry.js';
+import { entryChange, entryFetchXattr, givenFields, type FoundEntry, type InodeChange } from '../entry.js';
 import { DfsError, dfsCall } from '../error.js';
 import { checkedChunkSize, checkDefaultClasses, checkInodeFields, classId, nowNs, permissions, type FileSystem } from '../file_system.js';
 import { S_IFMT, S_ISVTX, isDirectory, isSymlink, type Inode } from '../layout.js';
-import { changeNames } from '../names/change.js';
-import { BrokenLinks, unlessGone, type Link } from '../names/link.js';
-import { findEntry, placeOf } from '../names/shared_inodes.js';
+import { changeNames } from '../namespace/change.js';
+import { BrokenLinks, unlessGone, type Link } from '../namespace/link.js';
+import { FileLink, findEntry } from '../namespace/lookup.js';
+import { placeOf } from '../namespace/shared_inodes.js';
 import { processUser } from '../process_user.js';
 import { Access, requireAccess } from '../rules/access.js';
 import { ACCESS_ACL } from '../rules/acl.js';

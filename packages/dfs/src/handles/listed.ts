@@ -1,10 +1,9 @@
-import type { DaosObject, SmallArray } from '@daos/client';
+import type { ArrayLink, DaosObject, SmallArray } from '@daos/client';
 
-import { FileLink, INODE_IOD, entriesFetchLinked, entryFetchMany, inodeOf } from '../entry.js';
 import { dfsCall } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
-import { findEntry, isReference } from '../names/shared_inodes.js';
+import { Fields, FileLink, existing, lookUp, type Entry } from '../namespace/lookup.js';
 
 const INODES_IN_FLIGHT = 32;
 /** Up to 8 MiB of content. */
@@ -35,19 +34,12 @@ export async function* withContents(
   path: string,
   entries: AsyncIterable<DirectoryEntry>,
 ): AsyncGenerator<DirectoryEntryWithContent> {
-  const read = async (batch: readonly DirectoryEntry[]): Promise<DirectoryEntryWithContent[]> => {
-    const names = batch.map(({ rawName }) => rawName);
-    const found = await entriesFetchLinked(folder, names, [INODE_IOD], WHOLE_ENTRY, undefined);
-    const all = found.map(async ({ values, isOnlyAkey, array: small }, i) => {
-      const { name, rawName } = batch[i] as DirectoryEntry;
-      const named = inodeOf(values[0]);
-      const inode = await resolved(fs, folder, rawName, named);
+  for await (const batch of inBatches(entries, CONTENTS_IN_FLIGHT)) {
+    for (const { name: rawName, inode, small, mayHaveXattrs } of await read(fs, folder, path, batch, WHOLE_ENTRY)) {
       if (small?.content) fs.metrics?.transferred('READ', small.content.length);
-      return inode ? [{ name, rawName, inode, small, mayHaveXattrs: !isOnlyAkey || inode !== named }] : [];
-    });
-    return (await Promise.all(all)).flat();
-  };
-  for await (const batch of inBatches(entries, CONTENTS_IN_FLIGHT)) yield* await dfsCall('readdir', path, () => read(batch));
+      yield { name: rawName.toString(), rawName, inode, small, mayHaveXattrs };
+    }
+  }
 }
 
 /** Listed names of a folder with their inodes; those that were removed meanwhile are left out. `path`: the folder's, for messages. */
@@ -59,26 +51,17 @@ export async function* withInodes(
   batchSize = INODES_IN_FLIGHT,
 ): AsyncGenerator<DirectoryEntryPlus> {
   for await (const batch of inBatches(entries, batchSize)) {
-    const inodes = await dfsCall('readdir', path, () => inodesOf(fs, folder, batch));
-    for (const [i, entry] of batch.entries()) {
-      const inode = inodes[i];
-      if (inode) yield { ...entry, inode };
-    }
+    for (const { name: rawName, inode } of await read(fs, folder, path, batch)) yield { name: rawName.toString(), rawName, inode };
   }
 }
 
-export async function* inBatches<T>(entries: AsyncIterable<T>, size: number): AsyncGenerator<T[]> {
+async function* inBatches<T>(entries: AsyncIterable<T>, size: number): AsyncGenerator<T[]> {
   const batch: T[] = [];
   for await (const entry of entries) if (batch.push(entry) === size) yield batch.splice(0);
   yield batch;
 }
 
-async function inodesOf(fs: FileSystem, folder: DaosObject, entries: readonly DirectoryEntry[]): Promise<(Inode | undefined)[]> {
-  const names = entries.map(({ rawName }) => rawName);
-  const inodes = await entryFetchMany(folder, names);
-  return Promise.all(names.map((name, i) => resolved(fs, folder, name, inodes[i])));
-}
-
-async function resolved(fs: FileSystem, folder: DaosObject, name: Buffer, inode: Inode | undefined): Promise<Inode | undefined> {
-  return inode && isReference(inode) ? (await findEntry(fs, folder, name))?.inode : inode;
+function read({ shared }: FileSystem, folder: DaosObject, path: string, batch: DirectoryEntry[], link?: ArrayLink): Promise<Entry[]> {
+  const names = batch.map(({ rawName }) => rawName);
+  return dfsCall('readdir', path, async () => existing(await lookUp(folder, names, Fields.INODE, { shared, link })));
 }

@@ -8,10 +8,11 @@ import { decodeByteText, forEachLimit } from '@daos/gurt';
 import { entryFetchXattrs } from '../entry.js';
 import { ROOT_NAME, isDirectory, isFile, type Inode } from '../layout.js';
 import { readRoots } from '../mount.js';
-import { isReference, sharedIdOf } from '../names/shared_inodes.js';
+import { isReference, sharedIdOf } from '../namespace/shared_inodes.js';
+import { pagesOf } from '../namespace/walk.js';
 import { effectiveTimes } from '../stat.js';
 import { treeChanges } from './tree_changes.js';
-import { QUERIES_IN_FLIGHT, TreeView, pagesOf, type StoredEntry } from './tree_view.js';
+import { QUERIES_IN_FLIGHT, TreeView, type StoredEntry } from './tree_view.js';
 
 export interface PathChange {
   readonly kind: 'added' | 'removed' | 'modified' | 'renamed';

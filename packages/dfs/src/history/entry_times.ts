@@ -5,13 +5,15 @@ import { objectIdToString, objectIdType, type Epoch, type ObjectId } from '@daos
 import { forEachLimit } from '@daos/gurt';
 
 import { keepDirectoryTimes } from '../directory_times.js';
-import { entryChange, inodeOf } from '../entry.js';
+import { entryChange } from '../entry.js';
 import { annotationOfCopy } from '../keyspace/annotation.js';
-import { FILE_IODS, Xattr } from '../keyspace/entries.js';
+import { FILE_FIELDS, Xattr } from '../keyspace/entries.js';
 import { OTYPE_DIRECTORY, isDirectory, isFile } from '../layout.js';
+import { isEntry, lookUp } from '../namespace/lookup.js';
+import { pagesOf, walkTree } from '../namespace/walk.js';
 import { effectiveTimes } from '../stat.js';
 import { idsOf, type TreeChanges } from './tree_changes.js';
-import { QUERIES_IN_FLIGHT, TreeView, groupsByDirectory, pagesOf, type StoredEntry } from './tree_view.js';
+import { QUERIES_IN_FLIGHT, TreeView, groupsByDirectory, type StoredEntry } from './tree_view.js';
 
 const DIRECTORIES_PER_COMMIT = 128;
 
@@ -56,8 +58,20 @@ interface Walk extends TimesSink {
  * Emits the times of all files and directories of a snapshot that depend on an epoch. The entries of a directory precede the directory's
  * own entry. Damaged entries are left out, so that a file system can be copied before it is repaired.
  */
-export function dfsReadTimes(superblock: ObjectId, walk: Walk): Promise<void> {
-  return readDirectory(superblock, new TreeView(walk.container, walk.snapshot, walk.signal), walk, new Set());
+export async function dfsReadTimes(superblock: ObjectId, walk: Walk): Promise<void> {
+  const view = new TreeView(walk.container, walk.snapshot, walk.signal);
+  await walkTree<StoredEntry>(superblock, {
+    order: 'childrenFirst',
+    list: (oid) => view.list(oid),
+    async visit(page, { oid: directory }) {
+      const objects = page.filter(({ inode }) => isFile(inode) || isDirectory(inode));
+      const written = (await withEpochs(objects, view)).filter(({ epoch }) => epoch !== 0n);
+      const directories = written.filter(({ inode }) => isDirectory(inode));
+      const entries = written.filter(({ inode }) => isFile(inode) || !walk.emitEpochs).map(timesOf);
+      if (entries.length > 0) await walk.emit({ directory, entries });
+      if (directories.length > 0) await walk.emitEpochs?.(directories.map(({ oid, epoch }) => ({ oid, epoch })));
+    },
+  });
 }
 
 /** As `dfsReadTimes`, for what has changed. A file whose entry has not changed is known only by its ID, and goes to `emitEpochs`. */
@@ -79,16 +93,16 @@ export async function readChangedTimes({ after, live }: TreeChanges, view: TreeV
  */
 export async function dfsWriteTimes(container: Container, { directory, entries }: DirectoryTimes, signal: AbortSignal): Promise<void> {
   const object = container.objOpen(directory);
-  const names = entries.map(({ name }) => name);
+  const names = entries.map(({ name }) => Buffer.from(name));
   // A transaction waits for the commits that have just written these entries. A plain read would retry each entry on its own.
-  const stored = await container.runTx((tx) => object.fetchMany(names, FILE_IODS, { signal, tx }), { signal, readOnly: true });
+  const stored = await container.runTx((tx) => lookUp(object, names, FILE_FIELDS, { signal, tx }), { signal, readOnly: true });
   const epochs = await new TreeView(container, undefined, signal).maxEpochs(entries.map(({ oid }) => oid));
   const write = async (tx: Transaction): Promise<void> => {
     for (const [i, { name, mtimeNs, ctimeNs }] of entries.entries()) {
       const change = { mtimeNs, ctimeNs, objectHlc: epochs[i] ?? 0n };
-      const [record, old] = stored[i] ?? [];
-      const inode = old?.size ? inodeOf(record) : undefined;
-      const annotation = old && inode && annotationOfCopy(Buffer.from(old.data), inode, change, change.objectHlc);
+      const entry = isEntry(stored[i]) ? stored[i] : undefined;
+      const old = entry?.xattrs.get(Xattr.annotation);
+      const annotation = entry && old && annotationOfCopy(old, entry.inode, change, change.objectHlc);
       await entryChange(tx, object, Buffer.from(name), change, annotation && [[Xattr.annotation, annotation]]);
     }
   };
@@ -151,25 +165,6 @@ export class EpochWriter {
     }
     return found;
   }
-}
-
-async function readDirectory(directory: ObjectId, view: TreeView, sink: TimesSink, ancestors: Set<string>): Promise<void> {
-  const id = objectIdToString(directory);
-  if (ancestors.has(id)) return;
-  ancestors.add(id);
-  for await (const page of view.entries(directory)) {
-    const all = await withEpochs(
-      page.filter(({ inode }) => isFile(inode) || isDirectory(inode)),
-      view,
-    );
-    const written = all.filter(({ epoch }) => epoch !== 0n);
-    const directories = written.filter(({ inode }) => isDirectory(inode));
-    for (const { oid } of directories) await readDirectory(oid, view, sink, ancestors);
-    const entries = written.filter(({ inode }) => isFile(inode) || !sink.emitEpochs).map(timesOf);
-    if (entries.length > 0) await sink.emit({ directory, entries });
-    if (directories.length > 0) await sink.emitEpochs?.(directories.map(({ oid, epoch }) => ({ oid, epoch })));
-  }
-  ancestors.delete(id);
 }
 
 async function withEpochs(entries: readonly StoredEntry[], view: TreeView): Promise<(StoredEntry & ObjectEpoch)[]> {

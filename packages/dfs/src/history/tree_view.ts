@@ -1,15 +1,14 @@
-import type { Container, DaosObject, FetchedValue, Tx } from '@daos/client';
+import type { Container, DaosObject, Tx } from '@daos/client';
 import { isDaosError, objectIdToString, objectIdType, type Epoch, type ObjectId } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
 import { directoryEpochs } from '../directory_times.js';
-import { INODE_IOD, inodeOf } from '../entry.js';
 import { unlessDer } from '../error.js';
-import { OTYPE_DIRECTORY, isDirectory, type Inode } from '../layout.js';
+import { OTYPE_DIRECTORY, type Inode } from '../layout.js';
+import { Fields, isEntry, lookUp } from '../namespace/lookup.js';
+import { firstName, namesOf, pagesOf, walkTree } from '../namespace/walk.js';
 
-const PAGE_ENTRIES = 512;
 export const QUERIES_IN_FLIGHT = 32;
-const DIRECTORIES_IN_FLIGHT = 8;
 
 /** An entry of a directory, or of the superblock's object, which holds the root's entry and the shared inodes. */
 export interface StoredEntry {
@@ -30,38 +29,38 @@ export class TreeView {
 
   /** All entries, or those of these names that exist, page by page. */
   async *entries(directory: ObjectId, names?: readonly Uint8Array[]): AsyncGenerator<StoredEntry[]> {
-    const object = this.open(directory);
-    for await (const page of names ? pagesOf(names) : this.names(object)) {
-      const values = await object.fetchMany(page, [INODE_IOD], { signal: this.signal });
-      yield page.flatMap((name, i) => {
-        const inode = intactInode(values[i]?.[0]);
-        return inode ? { directory, name: Buffer.from(name), inode } : [];
-      });
+    const [object, { signal }] = [this.open(directory), this];
+    for await (const page of names ? pagesOf(names.map((name) => Buffer.from(name))) : namesOf(object, { signal })) {
+      yield (await lookUp(object, page, Fields.INODE, { signal })).filter(isEntry).map(({ name, inode }) => ({ directory, name, inode }));
+    }
+  }
+
+  /** As `entries`, for a walk: the ID in a damaged entry may be invalid, and that directory has no entries. */
+  async *list(directory: ObjectId): AsyncGenerator<StoredEntry[]> {
+    try {
+      yield* this.entries(directory);
+    } catch (error) {
+      if (!isDaosError(error, 'INVAL')) throw error;
     }
   }
 
   /** Visits the entries breadth first, until `isDone`. An inode does not know its entries, so this is the only way to find them. */
   async walk(superblock: ObjectId, visit: (entry: StoredEntry) => void, isDone: () => boolean = () => false): Promise<void> {
-    const seen = new Set<string>();
-    const next = [superblock];
-    const read = async (directory: ObjectId): Promise<void> => {
-      for await (const page of this.entries(directory)) {
-        for (const entry of page) {
-          visit(entry);
-          const id = isDirectory(entry.inode) && objectIdToString(entry.inode.oid);
-          if (id && seen.size < seen.add(id).size) next.push(entry.inode.oid);
-        }
-        this.progress.searched = (this.progress.searched ?? 0) + page.length;
-        if (isDone()) return;
-      }
-    };
-    while (next.length > 0)
-      await forEachLimit(next.splice(0), DIRECTORIES_IN_FLIGHT, async (oid) => isDone() || unlessDer('INVAL', read(oid)));
+    if (isDone()) return;
+    await walkTree<StoredEntry>(superblock, {
+      order: 'breadthFirst',
+      seen: new Set(),
+      list: (oid) => this.list(oid),
+      visit: (entries) => {
+        for (const entry of entries) visit(entry);
+        this.progress.searched = (this.progress.searched ?? 0) + entries.length;
+        return isDone();
+      },
+    });
   }
 
   async hasKeys(oid: ObjectId): Promise<boolean> {
-    for await (const page of this.names(this.open(oid), 1)) if (page.length > 0) return true;
-    return false;
+    return (await firstName(this.open(oid), undefined)) !== undefined;
   }
 
   /** The highest epoch of each object; 0 for one that was never written, or whose ID is invalid. */
@@ -92,19 +91,6 @@ export class TreeView {
     this.signal.throwIfAborted();
     return this.container.objOpen(oid, { mode: 'ro', at: this.at });
   }
-
-  private async *names(directory: DaosObject, limit = PAGE_ENTRIES): AsyncGenerator<readonly Uint8Array[]> {
-    let anchor: Uint8Array | undefined;
-    do {
-      const page = await directory.listDkeys(undefined, { anchor, limit, signal: this.signal });
-      yield page.items;
-      anchor = page.next;
-    } while (anchor);
-  }
-}
-
-export function* pagesOf<T>(items: readonly T[], size = PAGE_ENTRIES): Generator<T[]> {
-  for (let at = 0; at < items.length; at += size) yield items.slice(at, at + size);
 }
 
 export function groupsByDirectory(entries: Iterable<StoredEntry>): Iterable<{ directory: ObjectId; all: StoredEntry[] }> {
@@ -116,13 +102,4 @@ export function groupsByDirectory(entries: Iterable<StoredEntry>): Iterable<{ di
     group.all.push(entry);
   }
   return groups.values();
-}
-
-function intactInode(value: FetchedValue | undefined): Inode | undefined {
-  try {
-    return inodeOf(value);
-  } catch (error) {
-    if (isDaosError(error, 'IO')) return undefined;
-    throw error;
-  }
 }

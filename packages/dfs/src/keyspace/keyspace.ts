@@ -2,15 +2,16 @@ import type { ArrayLink, Container, Tx } from '@daos/client';
 import type { Epoch } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import { FileLink, entryChange } from '../entry.js';
+import { entryChange } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
 import { dfsMount } from '../mount.js';
+import { FileLink } from '../namespace/lookup.js';
 import { Access, requireAccess, type User } from '../rules/access.js';
 import { decodeAnnotation, encodeAnnotation, type KeyInfo, type Location } from './annotation.js';
 import { BLOCK_BYTES, readBlocks, type Chunks } from './blocks.js';
-import { FILE_IODS, Xattr, kindOf, type Entry } from './entries.js';
+import { FILE_FIELDS, Xattr, kindOf, type Entry } from './entries.js';
 import { exposedMode, type Exposure } from './exposure.js';
 import { parseKey, type KeyPath } from './key.js';
 import { ListingPage, type ListRequest, type ListResult } from './listing.js';
@@ -307,7 +308,7 @@ export class Keyspace {
 
 async function find(walk: Walk, path: KeyPath, user: User, link?: ArrayLink): Promise<{ entry: Entry | undefined; location: Location }> {
   const { directory, above, missing } = await walk.to(path.parents, user, path.key);
-  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_IODS, link) : undefined;
+  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_FIELDS, link) : undefined;
   const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
   return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
 }

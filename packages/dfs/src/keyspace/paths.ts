@@ -1,14 +1,15 @@
-import type { ArrayLink, DaosObject, FetchIod, Lease, Tx, UpdateIod } from '@daos/client';
+import type { ArrayLink, DaosObject, Lease, Tx, UpdateIod } from '@daos/client';
 import { DaosError, objectIdEquals } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { ROOT_NAME } from '../layout.js';
-import { changeNames, type Change } from '../names/change.js';
+import { changeNames, type Change } from '../namespace/change.js';
+import type { Fields } from '../namespace/lookup.js';
 import { Access, requireAccess, type User } from '../rules/access.js';
 import { isClosed } from './annotation.js';
-import { fetchEntry, guardOf, kindOf, type Entry } from './entries.js';
+import { fetchEntries, fetchEntry, guardOf, kindOf, type Entry } from './entries.js';
 import type { ByteString } from './key.js';
 import type { NameChange, NameIndex } from './name_index.js';
 
@@ -95,8 +96,8 @@ export class Walk {
     return this.remember('', entry);
   }
 
-  entry(directory: Directory, name: ByteString, iods?: readonly FetchIod[], link?: ArrayLink): Promise<Entry | undefined> {
-    return fetchEntry(this.fs, directory.object, Buffer.from(name, 'latin1'), this.tx, iods, link);
+  async entry(directory: Directory, name: ByteString, fields?: Fields, link?: ArrayLink): Promise<Entry | undefined> {
+    return (await fetchEntries(this.fs, directory.object, [Buffer.from(name, 'latin1')], this.tx, fields, link))[0];
   }
 
   /** Every change of a directory's names is announced by this or by `removes`. */

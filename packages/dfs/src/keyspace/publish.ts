@@ -1,13 +1,11 @@
-import type { ArrayObject, DaosObject, Transaction, Tx } from '@daos/client';
+import type { ArrayObject, DaosObject, Tx } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 
-import { entryChange, entryExpect, entryRemove, entryWrite, type WholeEntry } from '../entry.js';
+import { entryChange, entryExpect, type WholeEntry } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { S_IFDIR, S_IFREG, S_ISGID, S_ISUID } from '../layout.js';
-import type { Change } from '../names/change.js';
-import { writeWhole } from '../names/create.js';
-import { dropNamed } from '../names/hard_link.js';
+import type { Change } from '../namespace/change.js';
 import { Access, requireAccess, requireRemovable, type User } from '../rules/access.js';
 import { asParent, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
 import { AnnotationOffset, NO_CONTENT, encodeAnnotation, implicitMark, infoOf, type KeyInfo, type Location } from './annotation.js';
@@ -94,11 +92,10 @@ export class Publisher {
     const name = Buffer.from(request.path.name, 'latin1');
     const target = await this.target(walk, request, walk.mayAssume);
     const { existing, model, tree } = target;
-    const parent = await this.createParents(walk, tx, target, request.user);
+    const parent = await this.createParents(walk, change, target, request.user);
     if (walk.mayAssume && target.missing.length === 0) entryExpect(tx, parent.object, name, undefined);
-    if (existing ?? tree.length > 0) await entryRemove(tx, parent.object, name);
-    if (existing) await dropNamed(change, [existing.named]);
-    for (const { entry } of tree) await change.unlink(entry.inode, 'any');
+    const [replaced, ...below] = existing ? [existing] : tree.map(({ entry }) => entry);
+    if (replaced) await change.remove([replaced.named], below);
     walk.adds(parent.object, request.path.name);
     const isStaged = 'handOver' in content;
     const oid = isStaged ? content.oid : await this.fs.newOid(parent.inode, { isFile: true, name, bytes: content.length });
@@ -108,24 +105,28 @@ export class Publisher {
     const mode = exposedMode({ inode: made.inode, acl: xattrs.get(Xattr.acl) }, request.exposure);
     const entry = { inode: { ...made.inode, mode, ...(isStaged && { chunkSize: content.chunkSize }) }, target: undefined, xattrs };
     entry.xattrs.set(Xattr.annotation, encodeAnnotation(isStaged ? content : { oid, size: content.length, epoch: 0n }, annotation));
-    const isWritten = !isStaged && content.length > 0;
     if (isStaged) await content.handOver(tx);
-    else if (isWritten) await writeWhole(change, entry.inode, content);
-    await entryWrite(tx, parent.object, name, entry, isWritten ? { xattr: Xattr.annotation, offset: AnnotationOffset.EPOCH } : undefined);
+    const written = isStaged || content.length === 0 ? undefined : content;
+    await change.add(
+      { folder: parent.object, name },
+      entry,
+      written,
+      written && { xattr: Xattr.annotation, offset: AnnotationOffset.EPOCH },
+    );
   }
 
   /** Creates a directory, or annotates an existing one, which then stays when it is emptied. */
-  async directory(walk: Walk, { tx }: Change, request: Publication, annotation: Uint8Array): Promise<void> {
+  async directory(walk: Walk, change: Change, request: Publication, annotation: Uint8Array): Promise<void> {
     const target = await this.target(walk, request);
     const { existing } = target;
     if (!existing) {
-      const parent = await this.createParents(walk, tx, target, request.user);
+      const parent = await this.createParents(walk, change, target, request.user);
       walk.adds(parent.object, request.path.name);
-      await this.createDirectory(tx, parent, request.path.name, request.user, annotation);
+      await this.createDirectory(change, parent, request.path.name, request.user, annotation);
       return;
     }
     const value = encodeAnnotation({ oid: existing.inode.oid, size: 0, epoch: 0n }, annotation);
-    await entryChange(tx, existing.holder, existing.dkey, { ctimeNs: nowNs() }, [[Xattr.annotation, value]]);
+    await entryChange(change.tx, existing.holder, existing.dkey, { ctimeNs: nowNs() }, [[Xattr.annotation, value]]);
   }
 
   /** EEXIST unless the entry is a directory with nothing but empty directories in it. */
@@ -143,19 +144,19 @@ export class Publisher {
     return [top, ...below];
   }
 
-  private async createParents(walk: Walk, tx: Transaction, { directory, missing }: Reached, user: User): Promise<Holder> {
+  private async createParents(walk: Walk, change: Change, { directory, missing }: Reached, user: User): Promise<Holder> {
     let parent: Holder = { inode: directory.entry.inode, defaultAcl: directory.entry.defaultAcl, object: directory.object };
     if (missing[0] !== undefined) walk.adds(parent.object, missing[0]);
-    for (const name of missing) parent = await this.createDirectory(tx, parent, name, user);
+    for (const name of missing) parent = await this.createDirectory(change, parent, name, user);
     return parent;
   }
 
-  private async createDirectory(tx: Transaction, parent: Holder, name: ByteString, user: User, annotation?: Uint8Array): Promise<Holder> {
+  private async createDirectory(change: Change, parent: Holder, name: ByteString, user: User, annotation?: Uint8Array): Promise<Holder> {
     const oid = await this.fs.newOid(parent.inode, { isFile: false });
     const entry = newDirectory(this.fs, parent, user, oid);
     const xattrs = new Map(entry.xattrs).set(Xattr.mark, implicitMark(entry.inode));
     if (annotation) xattrs.set(Xattr.annotation, encodeAnnotation({ oid, size: 0, epoch: 0n }, annotation));
-    await entryWrite(tx, parent.object, Buffer.from(name, 'latin1'), { ...entry, xattrs });
+    await change.add({ folder: parent.object, name: Buffer.from(name, 'latin1') }, { ...entry, xattrs });
     return { object: this.fs.openDirectoryObject(oid), ...asParent(entry) };
   }
 }

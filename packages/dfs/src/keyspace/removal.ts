@@ -1,21 +1,33 @@
+import { isDaosError } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { entryChange, entryRemove, entryXattrNames, firstName } from '../entry.js';
+import { entryChange, entryXattrNames } from '../entry.js';
 import { DfsError, unless } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { ROOT_NAME } from '../layout.js';
-import type { Change } from '../names/change.js';
-import { dropNamed } from '../names/hard_link.js';
+import type { Change } from '../namespace/change.js';
+import { firstName, pagesOf } from '../namespace/walk.js';
 import { requireRemovable, type User } from '../rules/access.js';
 import { closedMark, decodeImplicitMark, implicitMark } from './annotation.js';
-import { REMOVAL_KEYS_MAX, removeBatch, type KeyRemoval } from './batch_removal.js';
-import { Xattr, kindOf, type Entry } from './entries.js';
+import { FILE_FIELDS, Xattr, fetchEntries, kindOf, type Entry } from './entries.js';
 import type { ByteString } from './key.js';
 import type { Directory, Paths, Walk } from './paths.js';
 import { currentInfo, newDirectory, type Publication } from './publish.js';
 import { emptyDirectoriesBelow } from './trees.js';
 
-const PRUNES_IN_FLIGHT = 16;
+const DIRECTORIES_IN_FLIGHT = 16;
+/** Keys per commit. A conflict repeats all of them. */
+const BATCH_KEYS_MAX = 256;
+/** A batch whose keys others keep changing gives way to single removals. */
+const BATCH_ATTEMPTS_MAX = 4;
+
+/** Keys of one directory that one user removes. */
+type Siblings = [Publication, ...Publication[]];
+
+interface Removed {
+  readonly gone: string[];
+  readonly parents: Map<Publication, Directory>;
+}
 
 /** Removes keys, and the implicit directories that they leave empty. */
 export class Remover {
@@ -25,43 +37,28 @@ export class Remover {
   ) {}
 
   /** A missing key is no error, and its condition is not evaluated. A directory that is not empty stays until it is. */
-  async remove({ path, user, condition }: Publication): Promise<void> {
-    const { key } = path;
-    const parent = await this.paths.change(async (walk, change) => {
-      const { directory, above, missing } = await walk.to(path.parents, user, key);
-      if (missing.length > 0) return undefined;
-      const entry = await walk.entry(directory, path.name);
-      // An earlier attempt may have removed the key, and failed before it pruned.
-      if (!entry || kindOf(entry) !== (path.isDirectory ? 'directory' : 'file')) return directory;
-      requireRemovable(user, directory.entry, entry, key);
-      condition?.(await currentInfo(this.fs, { key, above }, entry, walk.tx));
-      if (!path.isDirectory) {
-        walk.removes(directory.object, path.name);
-        await entryRemove(change.tx, directory.object, Buffer.from(path.name, 'latin1'));
-        await dropNamed(change, [entry.named]);
-      } else if (!(await this.removeIfDisposable(walk, change, directory, entry, user)) && entry.annotation) {
-        const xattrs = new Map([
-          [Xattr.annotation, undefined],
-          [Xattr.mark, entry.mark ?? implicitMark(user)],
-        ]);
-        await entryChange(change.tx, entry.holder, entry.dkey, {}, xattrs);
-      }
-      return directory;
-    }, condition === undefined);
-    await this.prune(parent, path.parents, user);
+  async remove(removal: Publication): Promise<void> {
+    await this.pruneAll(await this.paths.change((walk, change) => this.removeIn(walk, change, [removal], true), !removal.condition));
   }
 
-  /** Returns the keys that are gone; see `removeBatch`. */
-  async removeFiles(all: readonly KeyRemoval[]): Promise<Set<string>> {
-    const gone = new Set<string>();
-    for (let at = 0; at < all.length; at += REMOVAL_KEYS_MAX) {
-      const removed = await removeBatch(this.paths, all.slice(at, at + REMOVAL_KEYS_MAX));
-      await forEachLimit(removed, PRUNES_IN_FLIGHT, async ({ directory, removals }) => {
-        for (const { path } of removals) gone.add(path.key);
-        if (removals[0]) await this.prune(directory, removals[0].path.parents, removals[0].user);
-      });
+  /**
+   * Removes distinct keys of regular files, many per commit, and returns those that are gone. The others are unchanged, and left to
+   * `remove`: hard links, other types, and all keys of a batch that fails for a reason that may not concern each, such as a permission.
+   */
+  async removeFiles(all: readonly Publication[]): Promise<Set<string>> {
+    const gone: string[] = [];
+    for (const batch of pagesOf(all, BATCH_KEYS_MAX)) {
+      let attempts = 0;
+      const removed = await this.paths
+        .change((walk, change) => this.removeIn(walk, change, ++attempts > BATCH_ATTEMPTS_MAX ? [] : batch, false))
+        .catch((error: unknown) => {
+          if (!(error instanceof DfsError) && !isDaosError(error, 'OVERFLOW', 'NOSPACE')) throw error;
+        });
+      if (!removed) continue;
+      gone.push(...removed.gone);
+      await this.pruneAll(removed);
     }
-    return gone;
+    return new Set(gone);
   }
 
   /** Refuses all changes for a time, in the transaction that finds no entry but unannotated directories. ENOTEMPTY otherwise. */
@@ -77,6 +74,40 @@ export class Remover {
 
   reopen(): Promise<void> {
     return entryChange(undefined, this.fs.shared, ROOT_NAME, {}, [[Xattr.mark, undefined]]);
+  }
+
+  private async removeIn(walk: Walk, change: Change, batch: readonly Publication[], takesHardLinks: boolean): Promise<Removed> {
+    const { gone, parents }: Removed = { gone: [], parents: new Map() };
+    const files: Entry['named'][] = [];
+    await forEachLimit(byDirectory(batch), DIRECTORIES_IN_FLIGHT, async (siblings) => {
+      const [first] = siblings;
+      const { directory, above, missing } = await walk.to(first.path.parents, first.user, first.path.key);
+      // Also without an entry: an earlier attempt may have removed the key, and failed before it pruned.
+      if (missing.length === 0) parents.set(first, directory);
+      const names = missing.length > 0 ? [] : siblings.map(({ path }) => Buffer.from(path.name, 'latin1'));
+      const entries = await fetchEntries(this.fs, directory.object, names, walk.tx, first.path.isDirectory ? undefined : FILE_FIELDS);
+      for (const [i, { path, user, condition }] of siblings.entries()) {
+        const [entry, { key }] = [entries[i], path];
+        if (entry && (kindOf(entry) !== (path.isDirectory ? 'directory' : 'file') || (entry.named.sharedId && !takesHardLinks))) continue;
+        gone.push(key);
+        if (!entry) continue;
+        requireRemovable(user, directory.entry, entry, key);
+        condition?.(await currentInfo(this.fs, { key, above }, entry, walk.tx));
+        if (!path.isDirectory) {
+          walk.removes(directory.object, path.name);
+          files.push(entry.named);
+        } else if (!(await this.removeIfDisposable(walk, change, directory, entry, user)) && entry.annotation) {
+          const xattrs = { [Xattr.annotation]: undefined, [Xattr.mark]: entry.mark ?? implicitMark(user) };
+          await entryChange(change.tx, entry.holder, entry.dkey, {}, Object.entries(xattrs));
+        }
+      }
+    });
+    await change.remove(files);
+    return { gone, parents };
+  }
+
+  private pruneAll({ parents }: Removed): Promise<void> {
+    return forEachLimit(parents, DIRECTORIES_IN_FLIGHT, ([{ path, user }, directory]) => this.prune(directory, path.parents, user));
   }
 
   /** Not part of the removal's transaction, which would then conflict with every other change in the directory. */
@@ -113,8 +144,17 @@ export class Remover {
     ]);
     if (child || !xattrs.every((name) => Object.values<string>(Xattr).includes(name))) return false;
     walk.removes(holder, dkey.toString('latin1'));
-    await entryRemove(change.tx, holder, dkey);
-    await change.unlink(inode, 'any');
+    await change.remove([entry.named]);
     return true;
   }
+}
+
+function byDirectory(batch: readonly Publication[]): Iterable<Siblings> {
+  const users = [...new Set(batch.map(({ user }) => user))];
+  const groups = new Map<string, Siblings>();
+  for (const removal of batch) {
+    const key = [users.indexOf(removal.user), ...removal.path.parents].join('/');
+    if (!groups.get(key)?.push(removal)) groups.set(key, [removal]);
+  }
+  return groups.values();
 }

@@ -1,7 +1,7 @@
 import type { Epoch } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
-import { entryChange, entryWrite, givenFields, type InodeChange, type Xattrs } from '../entry.js';
+import { entryChange, givenFields, type InodeChange, type Xattrs } from '../entry.js';
 import { DfsError } from '../error.js';
 import { checkInodeFields, nowNs, permissions, type FileSystem } from '../file_system.js';
 import type { DfsDirectory } from '../handles/directory.js';
@@ -9,12 +9,10 @@ import type { EntryPlace } from '../handles/handle.js';
 import { S_IFDIR, S_IFLNK, S_IFMT, S_IFREG, isDirectory, type Inode } from '../layout.js';
 import { toBytes, type PathLike } from '../name.js';
 import { checkXattr } from '../xattr.js';
-import { changeNames, type Spot } from './change.js';
-import { blueprintOf, fitsCommit, requireFree, writeWhole, type Blueprint, type ModeOptions } from './create.js';
-import { linksOfCreate, parentAt } from './inheritance.js';
-import { unlessGone } from './link.js';
+import { changeNames } from '../namespace/change.js';
+import { READS_IN_FLIGHT, blueprintOf, createEntries, fitsCommit, type Blueprint, type ModeOptions, type Planned } from './create.js';
+import { unlessGone } from '../namespace/link.js';
 
-const READS_IN_FLIGHT = 64;
 const TYPES = { file: S_IFREG, symlink: S_IFLNK, directory: S_IFDIR } as const;
 
 export interface EntryAttributes extends ModeOptions {
@@ -51,13 +49,7 @@ export interface EntryUpdate {
   readonly attributes: EntryAttributes;
 }
 
-/** A new entry that has passed all checks which need no server. */
-interface Prepared {
-  readonly directory: DfsDirectory;
-  readonly spot: Spot;
-  readonly blueprint: Blueprint;
-  readonly content: Uint8Array | undefined;
-}
+type Prepared = Planned & { readonly directory: DfsDirectory };
 
 /**
  * Changes to many entries, in any directories of one mount, in one commit: all of them or none. The caller bounds a batch; one that exceeds
@@ -80,23 +72,12 @@ export class EntryBatches {
     if (!first) return [];
     return this.call('create', first.directory.path, async () => {
       const batch = await this.prepare(entries);
-      // Taken together: a concurrent create may refresh a parent's attributes at any await.
-      const planned = () => batch.map((entry) => ({ ...entry, ...entry.blueprint(parentAt(entry.spot)) }));
-      const [links, assumed] = [new Set(batch.flatMap(({ spot }) => linksOfCreate(spot))), planned()];
-      const { tx, written } = await changeNames(this.fs, [...links], async (change) => {
-        await forEachLimit(batch, READS_IN_FLIGHT, ({ spot }) => requireFree(change, spot, 'create'));
-        const all = change.mayGuess ? assumed : planned();
-        for (const entry of all) {
-          await entryWrite(change.tx, entry.spot.folder, entry.spot.name, entry);
-          if (entry.content?.length) await writeWhole(change, entry.inode, entry.content);
-          change.alters(entry.spot);
-        }
-        return { tx: change.tx, written: all };
-      });
-      return written.map(({ directory, spot, inode, content, target }) => {
+      const { entries: stored, epoch } = await createEntries(this.fs, 'create', batch);
+      return stored.map(({ inode, target }, i) => {
+        const { directory, spot, content } = batch[i] as Prepared;
         this.fs.metrics?.count(isDirectory(inode) ? 'MKDIR' : target ? 'SYMLINK' : 'CREATE');
         if (content) this.fs.metrics?.transferred('WRITE', content.length);
-        return { directory, place: spot, inode, contentEpoch: content?.length ? tx.epoch : 0n };
+        return { directory, place: spot, inode, contentEpoch: content?.length ? epoch : 0n };
       });
     });
   }

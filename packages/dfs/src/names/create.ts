@@ -1,18 +1,20 @@
-import { isDaosError, objectClassParse, objectIdType, type ObjectId } from '@daos/common';
+import { isDaosError, objectClassParse, objectIdType, type Epoch, type ObjectId } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
 
-import { entryExpect, entryInsert, entryRemove, entryWrite, type FoundEntry, type WholeEntry } from '../entry.js';
+import { entryExpect, entryInsert, type FoundEntry, type WholeEntry } from '../entry.js';
 import { DfsError, notRegularFile } from '../error.js';
 import { DfsFile, checkedAccess, type FileAccess } from '../handles/file.js';
 import { checkedChunkSize, checkInodeFields, nowNs, permissions, type FileSystem } from '../file_system.js';
 import { OTYPE_FILE, SPECIAL_TYPES, S_IFDIR, S_IFLNK, S_IFREG, isDirectory, isFile, type Inode } from '../layout.js';
 import { nameBytes, toBytes, type PathLike } from '../name.js';
+import { findEntry } from '../namespace/lookup.js';
 import { effectiveGid, effectiveUid, processUser } from '../process_user.js';
 import { asParent, checkSymlinkTarget, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
 import type { ObjectKind } from '../rules/placement.js';
 import { linksOfCreate, parentAt, refreshParent } from './inheritance.js';
-import { leasesOf } from './link.js';
-import { findEntry, placeOf } from './shared_inodes.js';
-import { changeNameAt, changeNames, freeObject, WHOLE_BYTES_MAX, type Change, type Spot } from './change.js';
+import { leasesOf } from '../namespace/link.js';
+import { placeOf } from '../namespace/shared_inodes.js';
+import { changeNames, WHOLE_BYTES_MAX, type Change, type Spot } from '../namespace/change.js';
 
 /** For a caller that gives neither a mode nor a umask. */
 const UMASK_DEFAULT = 0o022;
@@ -21,6 +23,7 @@ const UMASK_DEFAULT = 0o022;
 const WHOLE_CHUNKS_MAX = 16;
 /** A call that has failed does not go on for much longer. */
 const TIDY_UP_MS = 3000;
+export const READS_IN_FLIGHT = 64;
 
 /**
  * The owner of a new entry; by default the effective user and group of this process. Without `gid`, an entry in a setgid directory gets
@@ -137,20 +140,10 @@ export async function createFolders(
 ): Promise<[Inode, ...Inode[]]> {
   const next = (): Promise<Blueprint> => blueprintOf(fs, spot, 'mkdir', S_IFDIR, options);
   const top = await next();
-  const nested: { name: Buffer; blueprint: Blueprint }[] = [];
+  const nested: Nested[] = [];
   for (const name of below) nested.push({ name: nameBytes(name, 'mkdir'), blueprint: await next() });
-  let stored: WholeEntry[] = [];
-  const store: Store = async (change, created) => {
-    stored = [];
-    for (const { name, blueprint } of nested) {
-      const parent = stored.at(-1) ?? created;
-      const entry = blueprint(asParent(parent));
-      await entryWrite(change.tx, fs.openDirectoryObject(parent.inode.oid), name, entry);
-      stored.push(entry);
-    }
-  };
-  const { inode } = await createEntry(fs, spot, 'mkdir', top, below.length > 0 ? store : undefined);
-  const folders: [Inode, ...Inode[]] = [inode, ...stored.map((entry) => entry.inode)];
+  const { entries } = await createEntries(fs, 'mkdir', [{ spot, blueprint: top, nested }]);
+  const folders = entries.map(({ inode }) => inode) as [Inode, ...Inode[]];
   for (const _ of folders) fs.metrics?.count('MKDIR');
   return folders;
 }
@@ -185,8 +178,7 @@ export async function storeFile(fs: FileSystem, spot: Spot, content: Uint8Array,
   try {
     const blueprint = await blueprintOf(fs, spot, 'writeFile', S_IFREG, options, { bytes: content.length });
     isWhole = fitsCommit(fs, { chunkSize: options.chunkSize ?? spot.parent.chunkSize }, content);
-    const store: Store = (change, created) => writeWhole(change, created.inode, content);
-    ({ inode } = await createEntry(fs, spot, 'writeFile', blueprint, isWhole && content.length > 0 ? store : undefined));
+    ({ inode } = await createEntry(fs, spot, 'writeFile', blueprint, isWhole ? content : undefined));
   } catch (error) {
     if (options.exclusive || !(error instanceof NameTaken)) throw error;
     return overwrite(fs, spot, content, error.found);
@@ -215,38 +207,73 @@ async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, kind: Objec
   }
 }
 
-/** Adds the content of a new object to the commit that creates its entry. */
-type Store = (change: Change, created: WholeEntry) => Promise<void>;
+interface Nested {
+  readonly name: Buffer;
+  readonly blueprint: Blueprint;
+}
 
-/** One round trip: the first try takes the name for free. Returns the entry as it was stored. */
-async function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprint: Blueprint, store?: Store): Promise<FoundEntry> {
-  // Taken together: a concurrent create may refresh the parent's attributes at any await.
-  const [links, assumed] = [linksOfCreate(spot), blueprint(parentAt(spot))];
-  if (spot.mustBeDirectory && !isDirectory(assumed.inode)) return refuseSlash(fs, spot, syscall, assumed.inode);
-  const leases = store ? undefined : leasesOf(links);
+/** A new entry that has passed all checks which need no server. */
+export interface Planned {
+  readonly spot: Spot;
+  readonly blueprint: Blueprint;
+  readonly content?: Uint8Array | undefined;
+  /** Directories below it, each in the one before. */
+  readonly nested?: readonly Nested[];
+}
+
+async function createEntry(fs: FileSystem, spot: Spot, syscall: string, blueprint: Blueprint, content?: Uint8Array): Promise<FoundEntry> {
+  return (await createEntries(fs, syscall, [{ spot, blueprint, content }])).entries[0] as WholeEntry;
+}
+
+/**
+ * Creates entries in one commit, and returns them as they were stored. The first attempt assumes that the names are free and their
+ * directories unchanged, which the commit verifies, so it takes one round trip. A retry reads both.
+ */
+export async function createEntries(
+  fs: FileSystem,
+  syscall: string,
+  batch: readonly Planned[],
+): Promise<{ readonly entries: readonly WholeEntry[]; readonly epoch: Epoch }> {
+  const build = (): WholeEntry[] => batch.map(({ spot, blueprint }) => blueprint(parentAt(spot)));
+  const [first] = batch as [Planned];
+  // Taken together: a concurrent create may refresh a parent's attributes at any await.
+  const links = batch.length === 1 ? linksOfCreate(first.spot) : [...new Set(batch.flatMap(({ spot }) => linksOfCreate(spot)))];
+  const assumed = build() as [WholeEntry];
+  if (first.spot.mustBeDirectory && !isDirectory(assumed[0].inode)) return refuseSlash(fs, first.spot, syscall, assumed[0].inode);
+  // A single dkey under leased links needs no transaction.
+  const leases = batch.length > 1 || first.content?.length || first.nested?.length ? undefined : leasesOf(links);
   let seemsFree = true;
   try {
-    const epoch = leases && (await entryInsert(spot.folder, spot.name, assumed, leases));
+    const epoch = leases && (await entryInsert(first.spot.folder, first.spot.name, assumed[0], leases));
     if (epoch !== undefined) {
-      spot.onChanged?.(epoch);
-      return assumed;
+      first.spot.onChanged?.(epoch);
+      return { entries: assumed, epoch };
     }
   } catch (error) {
     if (!isDaosError(error, 'EXIST')) throw error;
     seemsFree = false;
   }
-  return changeNameAt(fs, { ...spot, links }, async (change) => {
-    await requireFree(change, spot, syscall, seemsFree);
-    const created = change.mayGuess ? assumed : blueprint(parentAt(spot));
-    await entryWrite(change.tx, spot.folder, spot.name, created);
-    await store?.(change, created);
-    return created;
+  const { tx, entries } = await changeNames(fs, links, async (change) => {
+    if (change.mayGuess && seemsFree) for (const { spot } of batch) entryExpect(change.tx, spot.folder, spot.name, undefined);
+    else await forEachLimit(batch, READS_IN_FLIGHT, ({ spot }) => requireFree(change, spot, syscall));
+    const stored: WholeEntry[] = [];
+    for (const [i, entry] of (change.mayGuess ? assumed : build()).entries()) {
+      const { spot, content, nested = [] } = batch[i] as Planned;
+      await change.add(spot, entry, content);
+      stored.push(entry);
+      for (const { name, blueprint } of nested) {
+        const parent = stored.at(-1) as WholeEntry;
+        const child = blueprint(asParent(parent));
+        await change.add({ folder: fs.openDirectoryObject(parent.inode.oid), name }, child);
+        stored.push(child);
+      }
+    }
+    return { tx: change.tx, entries: stored };
   });
+  return { entries, epoch: tx.epoch };
 }
 
-/** The first attempt assumes that the name is free and its directory unchanged, and the commit verifies it. A retry reads both. */
-export async function requireFree({ fs, tx, mayGuess }: Change, spot: Spot, syscall: string, seemsFree = true): Promise<void> {
-  if (mayGuess && seemsFree) return entryExpect(tx, spot.folder, spot.name, undefined);
+async function requireFree({ fs, tx, mayGuess }: Change, spot: Spot, syscall: string): Promise<void> {
   const found = await findEntry(fs, spot.folder, spot.name, tx);
   if (found) throw new NameTaken(syscall, spot.path, found);
   if (!mayGuess) await refreshParent(spot, tx);
@@ -264,20 +291,12 @@ export function fitsCommit(fs: FileSystem, inode: Pick<Inode, 'chunkSize'>, cont
   return content.length <= Math.min(WHOLE_BYTES_MAX, WHOLE_CHUNKS_MAX * fs.chunkSizeOf(inode));
 }
 
-export async function writeWhole({ fs, tx }: Change, inode: Inode, content: Uint8Array): Promise<void> {
-  const array = fs.openFileArray(inode, 'rw');
-  // Without a write, a punch of the object would tell those who have the file open that it was removed.
-  await (content.length === 0
-    ? array.punch({ idx: 0n, nr: 1n }, { tx })
-    : array.write({ idx: 0n, nr: BigInt(content.length) }, content, { tx }));
-}
-
 /** Writes a large file that was just created. When that fails, the file goes again if that can be done soon. */
 async function fill(fs: FileSystem, spot: Spot, inode: Inode, content: Uint8Array): Promise<void> {
   const file = new DfsFile(fs, spot, inode, 'w');
-  const remove = async ({ tx }: Change): Promise<void> => {
-    await entryRemove(tx, spot.folder, spot.name);
-    await freeObject(fs, tx, inode, 'any');
+  const remove = async (change: Change): Promise<void> => {
+    await change.erase(spot);
+    await change.free(inode, 'any');
   };
   await file.write(content, 0).catch(async (error: unknown) => {
     await changeNames(fs, [...spot.links, file.link], remove, { timeoutMs: TIDY_UP_MS }).catch(() => undefined);
@@ -291,8 +310,8 @@ async function overwrite(fs: FileSystem, spot: Spot, content: Uint8Array, found:
   const file = new DfsFile(fs, placeOf(fs, spot, found), inode, 'w');
   if (!fitsCommit(fs, inode, content)) return file.truncate(0).then(() => file.write(content, 0));
   await changeNames(fs, [...spot.links, file.link], async (change) => {
-    await freeObject(fs, change.tx, inode, 'any');
-    await writeWhole(change, inode, content);
+    await change.empty(file.array, content.length > 0);
+    if (content.length > 0) await change.write(file.array, [{ offset: 0n, data: content }]);
   });
   fs.metrics?.transferred('WRITE', content.length);
 }

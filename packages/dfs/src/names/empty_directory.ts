@@ -1,38 +1,20 @@
-import type { DaosObject } from '@daos/client';
 import { isDaosError } from '@daos/common';
-import { forEachLimit } from '@daos/gurt';
 
-import { entryFetchMany, entryRemove, firstName } from '../entry.js';
 import type { FileSystem } from '../file_system.js';
-import { inBatches } from '../handles/listed.js';
-import { isDirectory, type Inode } from '../layout.js';
-import { changeNames, type Change, type Spot } from './change.js';
-import { dropNamed } from './hard_link.js';
-import { BrokenLinks, type Link } from './link.js';
+import type { Inode } from '../layout.js';
+import { changeNames, type Spot } from '../namespace/change.js';
+import type { Entry } from '../namespace/lookup.js';
+import { entriesOf, walkTree } from '../namespace/walk.js';
+import { BrokenLinks, type Link } from '../namespace/link.js';
 
 /** Entries per commit. A commit occupies the targets that it touches, and a conflict repeats all of it. */
 export const REMOVAL_BATCH_ENTRIES_MAX = 512;
-/** Entries that are read together. Per level of the tree, one page and the first pages of its subdirectories are in memory. */
-const PAGE_ENTRIES = 64;
-const LISTINGS_IN_FLIGHT = 16;
-
-type Page = readonly { readonly name: Buffer; readonly inode: Inode | undefined }[];
-
-/** A directory whose first page has been read ahead. */
-interface Listing {
-  readonly folder: DaosObject;
-  readonly first: IteratorResult<Page>;
-  readonly pages: AsyncIterator<Page>;
-}
 
 /** An entry to remove, as it was read outside the transaction. */
 interface Removal {
-  readonly link: Link;
-  readonly inode: Inode;
+  readonly link: Entry;
   /** The links of the directories above it. An entry that was moved out of the tree with one of them must stay. */
   readonly above: readonly Link[];
-  /** The object of a directory. */
-  readonly object: DaosObject | undefined;
 }
 
 /** Directories of a batch that hold entries which are not in the batch. */
@@ -49,7 +31,11 @@ class NotEmpty extends Error {
  */
 export async function emptyDirectory(fs: FileSystem, spot: Spot, inode: Inode): Promise<void> {
   const remover = new BatchRemover(fs, [...spot.links, { folder: spot.folder, name: spot.name, oid: inode.oid }]);
-  await remover.addChildren(await remover.list(inode), []);
+  await walkTree<Entry>(inode.oid, {
+    order: 'childrenFirst',
+    list: (oid) => entriesOf(fs.openDirectoryObject(oid)),
+    visit: (entries, { path }) => remover.add(entries, path),
+  });
   await remover.flush();
 }
 
@@ -65,32 +51,12 @@ class BatchRemover {
     this.checkGeneration = fs.generationCheck();
   }
 
-  async list(directory: Inode): Promise<Listing> {
-    const folder = this.fs.openDirectoryObject(directory.oid);
-    const pages = pagesOf(folder);
-    return { folder, pages, first: await pages.next() };
-  }
-
-  async addChildren({ folder, first, pages }: Listing, above: readonly Link[]): Promise<void> {
-    for (let page = first; !page.done; page = await pages.next()) await this.addPage(folder, page.value, above);
+  async add(entries: readonly Entry[], above: readonly Link[]): Promise<void> {
+    for (const link of entries) if (this.batch.push({ link, above }) === REMOVAL_BATCH_ENTRIES_MAX) await this.flush();
   }
 
   flush(): Promise<void> {
     return this.remove(this.batch.splice(0));
-  }
-
-  private async addPage(folder: DaosObject, page: Page, above: readonly Link[]): Promise<void> {
-    const listings = new Map<Buffer, Listing>();
-    await forEachLimit(page, LISTINGS_IN_FLIGHT, async ({ name, inode }) => {
-      if (inode && isDirectory(inode)) listings.set(name, await this.list(inode));
-    });
-    for (const { name, inode } of page) {
-      if (!inode) continue;
-      const link = { folder, name, oid: inode.oid };
-      const listing = listings.get(name);
-      if (listing) await this.addChildren(listing, [...above, link]);
-      if (this.batch.push({ link, inode, above, object: listing?.folder }) === REMOVAL_BATCH_ENTRIES_MAX) await this.flush();
-    }
   }
 
   /** Every retry has fewer entries. */
@@ -115,32 +81,13 @@ class BatchRemover {
 
   private async commit(batch: readonly Removal[]): Promise<void> {
     const links = new Set([...this.top, ...batch.flatMap(({ link, above }) => [link, ...above])]);
-    const inodes = batch.map(({ inode }) => inode);
+    const entries = batch.map(({ link }) => link);
     await changeNames(this.fs, [...links], async (change) => {
-      await requireEmptied(change, batch);
-      for (const { link } of batch) await entryRemove(change.tx, link.folder, link.name);
-      await dropNamed(change, inodes);
+      const occupied = await change.occupied(entries, entries);
+      if (occupied.length > 0) throw new NotEmpty(occupied);
+      await change.remove(entries);
       this.checkGeneration();
     });
     for (const _ of batch) this.fs.metrics?.count('UNLINK');
   }
-}
-
-async function* pagesOf(folder: DaosObject): AsyncGenerator<Page> {
-  for await (const keys of inBatches(folder.dkeys(), PAGE_ENTRIES)) {
-    const names = keys.map((key) => Buffer.from(key));
-    const inodes = await entryFetchMany(folder, names);
-    yield names.map((name, i) => ({ name, inode: inodes[i] }));
-  }
-}
-
-/** Throws `NotEmpty` unless the batch removes all that its directories hold. The transaction conflicts with later additions. */
-async function requireEmptied({ tx }: Change, batch: readonly Removal[]): Promise<void> {
-  const removed = new Map<DaosObject, Set<string>>();
-  for (const { link } of batch) removed.set(link.folder, (removed.get(link.folder) ?? new Set<string>()).add(link.name.toString('latin1')));
-  const notEmpty: Link[] = [];
-  await forEachLimit(batch, PAGE_ENTRIES, async ({ link, object }) => {
-    if (object && (await firstName(object, tx, removed.get(object)))) notEmpty.push(link);
-  });
-  if (notEmpty.length > 0) throw new NotEmpty(notEmpty);
 }

@@ -1,11 +1,12 @@
 import type { Tx } from '@daos/client';
 import { objectIdEquals } from '@daos/common';
 
-import { entryFetch, entryFetchXattr } from '../entry.js';
+import { entryFetchXattr } from '../entry.js';
+import { entryFetch } from '../namespace/lookup.js';
 import { DEFAULT_ACL } from '../rules/acl.js';
 import type { Parent } from '../rules/new_entry.js';
-import type { Spot } from './change.js';
-import { BrokenLinks, type Link } from './link.js';
+import type { Spot } from '../namespace/change.js';
+import { BrokenLinks, type Link } from '../namespace/link.js';
 
 // A create assumes the parent's cached mode, group and default ACL, and verifies them in its own commit, in place of the parent's link. That
 // costs no round trip, and a change by another client applies to the next create.

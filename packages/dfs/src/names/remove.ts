@@ -1,13 +1,15 @@
 import type { DaosObject } from '@daos/client';
-import { isDaosError, objectIdToString } from '@daos/common';
+import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 
-import { entryExpect, entryFetch, entryFetchMany, entryRemove, firstName } from '../entry.js';
+import { entryExpect } from '../entry.js';
 import { DfsError } from '../error.js';
 import type { FileSystem } from '../file_system.js';
 import { isDirectory, isFile, type Inode } from '../layout.js';
-import { changeNameAt, type Change, type Spot } from './change.js';
+import { changeNames, type Change, type Spot } from '../namespace/change.js';
+import { expectLinks } from '../namespace/link.js';
+import { Fields, entryFetch, existing, lookUp, type Entry } from '../namespace/lookup.js';
+import { firstName, namesOf, walkTree } from '../namespace/walk.js';
 import { emptyDirectory } from './empty_directory.js';
-import { dropNamed } from './hard_link.js';
 import { takeShelter, type Shelter } from './shelter.js';
 
 /** So many entries one commit removes with their folder; of a folder with more, parts go before, in commits of their own. */
@@ -57,10 +59,10 @@ export async function requireEmpty({ fs, tx }: Change, spot: Spot, inode: Inode)
 
 async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastSeen }: RemoveOptions): Promise<Inode> {
   const isRecursive = force === true;
-  let removed: readonly Inode[] = [];
+  let below: readonly Entry[] = [];
   let tree: Inode | undefined;
   const trees = new TreeReader();
-  const inode = await changeNameAt(fs, spot, async (change) => {
+  const inode = await changeNames(fs, spot.links, async (change) => {
     const guess = change.mayGuess && !isFolder && lastSeen && isFile(lastSeen) ? lastSeen : undefined;
     if (guess) entryExpect(change.tx, spot.folder, spot.name, guess.oid);
     const found = guess ?? (await entryFetch(spot.folder, spot.name, change.tx));
@@ -68,59 +70,49 @@ async function removeAtOnce(fs: FileSystem, spot: Spot, { force, isFolder, lastS
     if (spot.mustBeDirectory && !isDirectory(found)) throw new DfsError('ENOTDIR', 'remove', spot.path);
     if (isFolder !== undefined && isFolder !== isDirectory(found)) throw new DfsError(isFolder ? 'ENOTDIR' : 'EISDIR', 'remove', spot.path);
     if (isDirectory(found) && !isRecursive) await requireEmpty(change, spot, found);
-    await entryRemove(change.tx, spot.folder, spot.name);
     tree = isDirectory(found) && isRecursive ? found : undefined;
-    removed = tree ? await trees.read(change, tree) : [found];
-    await dropNamed(change, removed);
+    below = tree ? await trees.read(change, tree) : [];
+    await change.remove([{ ...spot, inode: found }], below);
     return found;
   }).catch((error: unknown) => {
     // The commit itself may exceed the limits, when it adds the bounds of the files.
     throw tree && isDaosError(error, 'OVERFLOW') ? new TooMuchAtOnce(tree) : error;
   });
-  for (const _ of removed) fs.metrics?.count('UNLINK');
+  for (const _ of [inode, ...below]) fs.metrics?.count('UNLINK');
   return inode;
 }
 
 /** Reads a folder with all below it, again and again while others change it. */
 class TreeReader {
-  private readonly known = new Map<string, Inode>();
+  private readonly known = new Map<string, Entry>();
   private reads = 0;
+  private listed = 0;
 
   /**
-   * The folder and all that is in it and below it; until the commit nobody changes that. Every other time entries that were read before are
+   * All that is below the folder; until the commit nobody changes that. Every other time entries that were read before are
    * taken for granted, and only the names are listed: that is short enough to come between those who add to the folder all the time.
    */
-  async read(change: Change, top: Inode): Promise<readonly Inode[]> {
+  async read(change: Change, top: Inode): Promise<readonly Entry[]> {
     if (++this.reads > TRIES_AT_ONCE_MAX && this.known.size > FEW_ENTRIES) throw new TooMuchAtOnce(top);
-    const isHasty = this.reads % 2 === 0;
-    const found = [top];
-    for (const folder of found) {
-      if (!isDirectory(folder)) continue;
-      const object = change.fs.openDirectoryObject(folder.oid);
-      const names: Buffer[] = [];
-      for await (const key of object.dkeys(change.tx)) {
-        names.push(Buffer.from(key));
-        if (found.length + names.length > REMOVED_AT_ONCE_MAX) throw new TooMuchAtOnce(top);
-      }
-      found.push(...(await this.entries(change, object, names, isHasty)));
-    }
+    const found: Entry[] = [];
+    this.listed = 0;
+    const list = (oid: ObjectId): AsyncGenerator<Entry[]> => this.list(change, change.fs.openDirectoryObject(oid), top);
+    await walkTree(top.oid, { order: 'breadthFirst', list, visit: (entries) => found.push(...entries) });
     return found;
   }
 
-  private async entries({ tx }: Change, folder: DaosObject, names: readonly Buffer[], isHasty: boolean): Promise<Inode[]> {
-    const prefix = objectIdToString(folder.oid);
-    const keyOf = (name: Buffer): string => `${prefix}/${name.toString('latin1')}`;
-    const unread: Buffer[] = [];
-    for (const name of names) {
-      const known = isHasty ? this.known.get(keyOf(name)) : undefined;
-      if (known) entryExpect(tx, folder, name, known.oid);
-      else unread.push(name);
+  private async *list({ tx }: Change, folder: DaosObject, top: Inode): AsyncGenerator<Entry[]> {
+    const names: Buffer[] = [];
+    for await (const page of namesOf(folder, { tx })) {
+      if ((this.listed += page.length) >= REMOVED_AT_ONCE_MAX) throw new TooMuchAtOnce(top);
+      names.push(...page);
     }
-    const inodes = await entryFetchMany(folder, unread, tx);
-    for (const [i, name] of unread.entries()) {
-      if (inodes[i]) this.known.set(keyOf(name), inodes[i]);
-      else this.known.delete(keyOf(name));
-    }
-    return names.flatMap((name) => this.known.get(keyOf(name)) ?? []);
+    const keyOf = (name: Buffer): string => `${objectIdToString(folder.oid)}/${name.toString('latin1')}`;
+    const assumed = names.map((name) => (this.reads % 2 === 0 ? this.known.get(keyOf(name)) : undefined));
+    const unread = names.filter((_, i) => !assumed[i]);
+    const read = existing(await lookUp(folder, unread, Fields.INODE, { tx }));
+    for (const entry of read) this.known.set(keyOf(entry.name), entry);
+    expectLinks(tx, existing(assumed));
+    yield [...existing(assumed), ...read];
   }
 }

@@ -1,12 +1,12 @@
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
-import { entryChange, entryFetch, entryFetchWhole, entryRemove, entryWrite, type WholeEntry } from '../entry.js';
+import { entryChange, type WholeEntry } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { isDirectory, type Inode } from '../layout.js';
-import { isReference, sharedName } from './shared_inodes.js';
-import { changeNames, type Change, type Spot } from './change.js';
-import { dropNamed } from './hard_link.js';
+import { entryFetch, entryFetchWhole } from '../namespace/lookup.js';
+import { isReference, sharedName } from '../namespace/shared_inodes.js';
+import { changeNames, type Change, type Spot } from '../namespace/change.js';
 import { requireEmpty } from './remove.js';
 import { takeShelter, type Shelter } from './shelter.js';
 
@@ -42,9 +42,8 @@ export async function renameEntry(fs: FileSystem, from: Spot, to: Spot, { noRepl
       }
       await replace(change, to, existing, moved.inode);
     }
-    await entryRemove(change.tx, from.folder, from.name);
-    await entryWrite(change.tx, to.folder, to.name, await changedNow(change, moved));
-    for (const spot of [from, to]) change.alters(spot);
+    await change.erase(from);
+    await change.add(to, await changedNow(change, moved));
     return moved.inode;
   });
   fs.openInodes.moved(renamed.oid, to);
@@ -62,12 +61,9 @@ export async function exchangeEntries(fs: FileSystem, a: Spot, b: Spot): Promise
     if (!isSameName(a, b)) {
       await refuseBelow(change, first.inode, b, a.path);
       await refuseBelow(change, second.inode, a, b.path);
-      await Promise.all([entryRemove(change.tx, a.folder, a.name), entryRemove(change.tx, b.folder, b.name)]);
-      await Promise.all([
-        entryWrite(change.tx, a.folder, a.name, await changedNow(change, second)),
-        entryWrite(change.tx, b.folder, b.name, await changedNow(change, first)),
-      ]);
-      for (const spot of [a, b]) change.alters(spot);
+      for (const spot of [a, b]) await change.erase(spot);
+      await change.add(a, await changedNow(change, second));
+      await change.add(b, await changedNow(change, first));
     }
     return [first.inode, second.inode] as const;
   });
@@ -81,8 +77,7 @@ async function replace(change: Change, spot: Spot, existing: Inode, moved: Inode
   const isSameObject = objectIdEquals(existing.oid, moved.oid);
   if (!isDirectory(existing) && isDirectory(moved)) throw new DfsError('ENOTDIR', 'rename', spot.path);
   if (isDirectory(existing) && !isSameObject) await requireEmpty(change, spot, existing);
-  await entryRemove(change.tx, spot.folder, spot.name);
-  if (!isSameObject) await dropNamed(change, [existing]);
+  await (isSameObject ? change.erase(spot) : change.remove([{ ...spot, inode: existing }]));
 }
 
 /** EINVAL when a folder would come to stand below itself: it could not be reached any more. Until the commit nobody makes it so. */

@@ -3,9 +3,10 @@ import type { ObjectId } from '@daos/common';
 
 import type { FileSystem } from '../file_system.js';
 import type { EntryPlace } from '../handles/handle.js';
-import type { Spot } from './change.js';
+import type { Spot } from '../namespace/change.js';
+import { findEntry } from '../namespace/lookup.js';
 import { linkEntry } from './hard_link.js';
-import { findEntry, leadsTo } from './shared_inodes.js';
+import { leadsTo } from '../namespace/shared_inodes.js';
 
 /** @deprecated An open file of `dfsPromises` or a `Vfs` outlives its last link without it, and is freed after a crash. */
 export interface Shelter {

@@ -1,8 +1,8 @@
 import type { Dfs } from '../dfs.js';
-import { FileLink } from '../entry.js';
 import type { AttributeChange } from '../handles/handle.js';
 import { S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import type { PathLike } from '../name.js';
+import { FileLink } from '../namespace/lookup.js';
 import { ENTRY, TARGET } from '../path_walk.js';
 import { withoutSetId } from '../rules/access.js';
 import { UINT32_MAX, integerArgument, timeArgument } from './arguments.js';

@@ -5,7 +5,7 @@ import { assert } from '@daos/gurt';
 import { COMMIT_EPOCH } from '../../src/entry.js';
 import { DfsError } from '../../src/error.js';
 import { ROOT_NAME, S_IFDIR, isDirectory, type Inode } from '../../src/layout.js';
-import { sharedName } from '../../src/names/shared_inodes.js';
+import { sharedName } from '../../src/namespace/shared_inodes.js';
 import { effectiveTimes } from '../../src/stat.js';
 import { Conflict, type Commit, type Content, type EntryName, type StoredEntry } from '../../src/vfs/store/store.js';
 

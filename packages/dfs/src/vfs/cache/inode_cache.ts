@@ -4,7 +4,7 @@ import type { Timer } from '@daos/gurt';
 
 import { DfsError } from '../../error.js';
 import { ROOT_NAME, isDirectory, isFile, type Inode } from '../../layout.js';
-import { sharedName } from '../../names/shared_inodes.js';
+import { sharedName } from '../../namespace/shared_inodes.js';
 import { timeOfEpoch } from '../../stat.js';
 import { EAGER_XATTRS, type Content, type StoredEntry } from '../store/store.js';
 import { ROOT_ID, type NodeId, type Reference, type VfsOptions } from '../types.js';

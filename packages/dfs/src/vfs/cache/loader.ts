@@ -1,11 +1,12 @@
 import { LeaseLevel, type ObjectLease } from '@daos/client';
-import { isDaosError, objectIdEquals, objectIdToKey, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdEquals, objectIdToKey, objectIdToString, type ObjectId } from '@daos/common';
 import { forEachLimit, getLogger } from '@daos/gurt';
 
 import { unlessDer } from '../../error.js';
 import { objectLife } from '../../file_system.js';
-import { isDirectory } from '../../layout.js';
-import { sharedIdOf, sharedName } from '../../names/shared_inodes.js';
+import type { Entry } from '../../namespace/lookup.js';
+import { sharedIdOf, sharedName } from '../../namespace/shared_inodes.js';
+import { walkTree } from '../../namespace/walk.js';
 import type { Content, ReadEntry, VfsStore } from '../store/store.js';
 import type { Listed } from '../types.js';
 import { keyOf, type InodeCache } from './inode_cache.js';
@@ -17,6 +18,8 @@ const READS_IN_FLIGHT = 32;
 /** After so many lookups of missing names a directory is listed, as far as they have paid for. */
 const LISTING_MISSES = [8, 32, 128, 512];
 const NAMES_PER_MISS = 32;
+
+type Searched = Pick<Entry, 'name' | 'inode'>;
 
 /** Reads facts from the store into the cache. */
 export class Loader {
@@ -174,28 +177,36 @@ export class Loader {
   private async search(node: Node, isWanted: (oid: ObjectId) => boolean): Promise<'found' | 'missing'> {
     const starts = new Set<Node>();
     for (let at = node.home.holder.owner; at && !starts.has(at); at = at.home.holder.owner) starts.add(at);
-    const visited = new Set<bigint>();
+    const seen = new Set<string>();
     let left = SEARCHED_ENTRIES_MAX;
     for (const start of starts.add(this.cache.root)) {
-      const queue: { readonly oid: ObjectId; readonly path: readonly Buffer[] }[] = [{ oid: start.oid, path: [] }];
-      for (const { oid, path } of queue) {
-        if (visited.has(objectIdToKey(oid))) continue;
-        visited.add(objectIdToKey(oid));
-        let anchor: Uint8Array | undefined;
-        do {
-          const { names, next } = await this.store.listNames(oid, anchor);
-          for (const [i, entry] of (await this.store.readEntries(oid, names)).entries()) {
-            if (!entry || entry instanceof Error) continue;
-            const below = [...path, names[i] as Buffer];
-            if (isWanted(entry.inode.oid)) return this.walk(start, below);
-            if (isDirectory(entry.inode)) queue.push({ oid: entry.inode.oid, path: below });
-          }
-          if ((left -= names.length + 1) <= 0) return 'missing';
-          anchor = next;
-        } while (anchor);
-      }
+      const names: Buffer[] = [];
+      const hasEnded = await walkTree<Searched>(start.oid, {
+        order: 'breadthFirst',
+        // Each listing may recall another client's lease.
+        ahead: 1,
+        seen: seen.add(objectIdToString(start.oid)),
+        list: (oid) => this.uncached(oid),
+        visit(entries, { path }) {
+          const found = entries.find(({ inode }) => isWanted(inode.oid));
+          if (found) names.push(...[...path, found].map(({ name }) => name));
+          return found !== undefined || (left -= entries.length + 1) <= 0;
+        },
+      });
+      if (hasEnded) return names.length > 0 ? this.walk(start, names) : 'missing';
     }
     return 'missing';
+  }
+
+  /** Lists the intact entries of a directory, and leaves the cache as it is. */
+  private async *uncached(directory: ObjectId): AsyncGenerator<Searched[]> {
+    let anchor: Uint8Array | undefined;
+    do {
+      const { names, next } = await this.store.listNames(directory, anchor);
+      const found = await this.store.readEntries(directory, names);
+      yield found.flatMap((entry, i) => (!entry || entry instanceof Error ? [] : { name: names[i] as Buffer, inode: entry.inode }));
+      anchor = next;
+    } while (anchor);
   }
 
   /** Looks up a path, which gives the nodes on it their homes. */

@@ -2,7 +2,7 @@ import type { ObjectId } from '@daos/common';
 
 import { COMMIT_EPOCH, type InodeChange } from '../../entry.js';
 import type { Inode } from '../../layout.js';
-import { sharedIdOf } from '../../names/shared_inodes.js';
+import { sharedIdOf } from '../../namespace/shared_inodes.js';
 import type { Dentry, Node } from '../cache/node.js';
 import type { Commit, EntryName, EntryPatch, EntryWrite, FileWrite } from '../store/store.js';
 import { ROOT_ID } from '../types.js';

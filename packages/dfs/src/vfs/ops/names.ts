@@ -2,7 +2,7 @@
 import { DfsError } from '../../error.js';
 import { NAME_BYTES_MAX, S_IFLNK, S_IFMT, S_IFREG } from '../../layout.js';
 import { nameBytes } from '../../name.js';
-import { LINKS_MAX, sharedIdOf, sharedName } from '../../names/shared_inodes.js';
+import { LINKS_MAX, sharedIdOf, sharedName } from '../../namespace/shared_inodes.js';
 import { asParent, checkSymlinkTarget, newEntry, type Creation } from '../../rules/new_entry.js';
 import { keyOf } from '../cache/inode_cache.js';
 import type { Holder, Node } from '../cache/node.js';

@@ -1,27 +1,26 @@
 import type { Lease, Transaction, TxOptions } from '@daos/client';
-import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type Epoch, type ObjectId, type Recx } from '@daos/common';
+import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import { LruMap, systemClock } from '@daos/gurt';
 
 import { directoryEpochs, keepDirectoryTimes } from '../../directory_times.js';
-import { COMMIT_EPOCH, entryChange, entryExpect, entryFetch, entryFetchOid, entryFetchXattrs } from '../../entry.js';
-import { entryLease, entryRemove, entryWrite, firstName } from '../../entry.js';
+import { COMMIT_EPOCH, entryChange, entryFetchXattrs, entryLease } from '../../entry.js';
 import { DfsError } from '../../error.js';
-import { InodeOffset, isDirectory } from '../../layout.js';
-import { freeObject } from '../../names/change.js';
-import { referenceTo } from '../../names/shared_inodes.js';
+import { InodeOffset } from '../../layout.js';
+import { Change } from '../../namespace/change.js';
+import { brokenOf, expectLinks, type Expected } from '../../namespace/link.js';
+import { entryFetch } from '../../namespace/lookup.js';
+import { referenceTo } from '../../namespace/shared_inodes.js';
 import { SHARED_BYTES_MIN } from '../journal/extents.js';
 import type { ContainerStore } from './container_store.js';
 import { persist } from './persist.js';
 import { reach } from './reach.js';
-import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type Extent, type FileWrite } from './store.js';
+import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite, type FileWrite } from './store.js';
 
 /** Keeping a directory's mtime conflicts with every other change there, so it is given up after so many attempts. */
 const KEPT_TIMES_ATTEMPTS_MAX = 2;
 const LINK_LEASES_MAX = 1024;
 /** A transaction that keeps conflicting with others is restarted for this long. */
 const RESTARTS_MS = 60_000;
-
-type Expected = EntryName & { readonly oid: ObjectId | undefined };
 
 /** Turns the Vfs's commits into transactions. */
 export class CommitWriter {
@@ -48,13 +47,14 @@ export class CommitWriter {
     let [attempts, hasKeptTimes] = [0, keepsTimes];
     const body = async (tx: Transaction): Promise<void> => {
       if (++attempts > KEPT_TIMES_ATTEMPTS_MAX && !commit.isLeased) hasKeptTimes = false;
-      if (!commit.isLeased) await this.check(tx, commit, attempts === 1);
-      for (const entry of commit.entries) await this.writeEntry(tx, entry);
+      const change = new Change(fs, tx, attempts === 1);
+      if (!commit.isLeased) await this.check(change, commit);
+      for (const entry of commit.entries) await this.writeEntry(change, entry);
       for (const { directory, name, fields, xattrs } of commit.patches)
         await entryChange(tx, this.store.object(directory), name, fields, xattrs);
-      for (const file of commit.files) await this.writeFile(tx, file, commit.isLeased);
+      for (const file of commit.files) await this.writeFile(change, file, commit.isLeased);
       for (const { inode, isInFirstGroup } of await this.freeable(tx, commit))
-        await freeObject(fs, tx, inode, isInFirstGroup ? 'first' : 'likely');
+        await change.free(inode, isInFirstGroup ? 'first' : 'likely');
       for (const { oid, isAdded } of commit.orphans) await fs.orphans.record(tx, oid, isAdded);
       for (const { directory, modifiedEpoch } of hasKeptTimes ? commit.keptTimes : []) {
         const object = this.store.object(directory);
@@ -118,27 +118,37 @@ export class CommitWriter {
   }
 
   /** The first attempt lets the targets compare, which costs no RPC. A later one reads, to tell a conflict from a mere restart. */
-  private async check(tx: Transaction, commit: Commit, isFirst: boolean): Promise<void> {
-    const { store } = this;
-    const expected: Expected[] = [...commit.entries.map((entry) => ({ oid: entry.before, ...entry })), ...commit.patches];
+  private async check(change: Change, commit: Commit): Promise<void> {
+    const [{ store }, { tx }] = [this, change];
+    const linkOf = ({ directory, name }: EntryName, oid: ObjectId | undefined): Expected => ({
+      folder: store.object(directory),
+      name,
+      oid,
+    });
+    const written = commit.entries.map((entry) => linkOf(entry, entry.before));
+    const expected = [
+      ...written,
+      ...commit.patches.map((patch) => linkOf(patch, patch.oid)),
+      ...commit.links.map((link) => ({ ...linkOf(link, link.oid), lease: this.leaseOf(link) })),
+    ];
     const reads = [
       ...commit.unchanged.map((entry) => this.checkUnchanged(tx, entry)),
       ...commit.untouched.map(async ({ inode, epoch }) => {
         if ((await store.array(inode).stat({ tx })).maxEpoch > epoch) throw new Conflict('the file was modified');
       }),
-      ...commit.freed.filter(({ inode }) => isDirectory(inode)).map(({ inode }) => this.checkEmpty(tx, inode.oid, commit.entries)),
+      change.occupied(commit.freed, written).then(([directory]) => {
+        if (directory) throw new DfsError('ENOTEMPTY', 'rmdir', '');
+      }),
     ];
-    if (isFirst) {
-      for (const { directory, name, oid } of expected) entryExpect(tx, store.object(directory), name, oid);
-      for (const link of commit.links) tx.rely(this.leaseOf(link));
-    } else reads.push(...[...expected, ...commit.links].map((entry) => this.checkEntry(tx, entry)));
+    if (change.mayGuess) expectLinks(tx, expected);
+    else reads.push(this.checkEntries(tx, expected));
     const failures = (await Promise.allSettled(reads)).flatMap((read) => (read.status === 'rejected' ? [read.reason as Error] : []));
     if (failures.length > 0) throw failures.find((failure) => !(failure instanceof DfsError)) ?? (failures[0] as Error);
   }
 
-  private async checkEntry(tx: Transaction, { directory, name, oid }: Expected): Promise<void> {
-    const found = await entryFetchOid(this.store.object(directory), name, tx);
-    if (found && oid ? !objectIdEquals(found, oid) : found !== oid) throw new Conflict(`the entry ${name.toString()} has changed`);
+  private async checkEntries(tx: Transaction, expected: readonly Expected[]): Promise<void> {
+    const [broken] = await brokenOf(tx, expected);
+    if (broken) throw new Conflict(`the entry ${broken.name.toString()} has changed`);
   }
 
   private async checkUnchanged(tx: Transaction, { directory, name, inode, xattrs }: Commit['unchanged'][number]): Promise<void> {
@@ -154,13 +164,6 @@ export class CommitWriter {
     if (!isSame) throw new Conflict(`the attributes of ${name.toString()} have changed`);
   }
 
-  /** Entries that the same commit removes do not count. */
-  private async checkEmpty(tx: Transaction, oid: ObjectId, entries: readonly EntryWrite[]): Promise<void> {
-    const removed = new Set(entries.filter(({ directory }) => objectIdEquals(directory, oid)).map(({ name }) => name.toString('latin1')));
-    const name = await firstName(this.store.object(oid), tx, removed);
-    if (name) throw new DfsError('ENOTEMPTY', 'rmdir', '', `it contains ${name.toString()}`);
-  }
-
   private leaseOf({ directory, name, oid }: Commit['links'][number]): Lease {
     const key = `${objectIdToKey(directory)}/${objectIdToKey(oid)}/${name.toString('latin1')}`;
     let lease = this.linkLeases.get(key);
@@ -168,31 +171,25 @@ export class CommitWriter {
     return lease;
   }
 
-  private async writeEntry(tx: Transaction, { directory, name, before, after }: EntryWrite): Promise<void> {
-    const object = this.store.object(directory);
-    if (before) await entryRemove(tx, object, name);
+  private async writeEntry(change: Change, { directory, name, before, after }: EntryWrite): Promise<void> {
+    const place = { folder: this.store.object(directory), name };
+    if (before) await change.erase(place);
     if (!after) return;
     const entry = 'referenceTo' in after ? referenceTo(after.referenceTo) : after;
-    await entryWrite(tx, object, name, entry, entry.inode.objectHlc === COMMIT_EPOCH ? { offset: InodeOffset.HLC } : undefined);
+    await change.add(place, entry, undefined, entry.inode.objectHlc === COMMIT_EPOCH ? { offset: InodeOffset.HLC } : undefined);
   }
 
-  private async writeFile(tx: Transaction, file: FileWrite, isLeased: boolean): Promise<void> {
+  private async writeFile(change: Change, file: FileWrite, isLeased: boolean): Promise<void> {
     const { inode, isTruncated, extents, appendedAt } = file;
     const array = this.store.array(inode);
-    const shift = !isLeased && appendedAt !== undefined ? (await array.getSize({ tx })) - appendedAt : 0n;
+    const shift = !isLeased && appendedAt !== undefined ? (await array.getSize({ tx: change.tx })) - appendedAt : 0n;
     file.shift = shift;
     if (shift > 0n) for (const { offset, data } of extents) await reach(this.store, inode, offset + shift + BigInt(data.length));
-    if (isTruncated) {
-      await array.destroy({ tx });
-      // A punch without a write to the first chunk would tell other clients that the file was removed.
-      if ((extents[0]?.offset ?? Infinity) >= array.chunkSize) await array.punch({ idx: 0n, nr: 1n }, { tx });
-    }
-    const rangeOf = ({ offset, data }: Extent): Recx => ({ idx: offset + shift, nr: BigInt(data.length) });
-    // Small extents share an update, which takes them in one buffer. Large ones are not copied.
-    const small = extents.length > 1 ? extents.filter(({ data }) => data.length < SHARED_BYTES_MIN) : [];
-    if (small.length > 0) await array.write(small.map(rangeOf), Buffer.concat(small.map(({ data }) => data)), { tx });
-    for (const extent of extents) {
-      if (extents.length === 1 || extent.data.length >= SHARED_BYTES_MIN) await array.write([rangeOf(extent)], extent.data, { tx });
-    }
+    if (isTruncated) await change.empty(array, (extents[0]?.offset ?? Infinity) < array.chunkSize);
+    const moved = extents.map(({ offset, data }) => ({ offset: offset + shift, data }));
+    // Large extents are not copied.
+    const small = moved.filter(({ data }) => data.length < SHARED_BYTES_MIN);
+    if (small.length > 0) await change.write(array, small);
+    for (const extent of moved) if (extent.data.length >= SHARED_BYTES_MIN) await change.write(array, [extent]);
   }
 }

@@ -1,33 +1,22 @@
-import {
-  PRIVATE_DKEY,
-  integerKey,
-  type ArrayObject,
-  type DaosObject,
-  type FetchIod,
-  type FetchedValue,
-  type LeaseSession,
-  type ObjectState,
-} from '@daos/client';
-import { DaosError, isDaosError, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
+import { PRIVATE_DKEY, integerKey, type ArrayObject, type DaosObject, type LeaseSession, type ObjectState } from '@daos/client';
+import { isDaosError, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, modifiedEpochOf } from '../../directory_times.js';
-import { ENTRY_IODS, NO_XATTRS, entryFetchXattrs, entryOf, xattrKey, type Xattrs } from '../../entry.js';
+import { entryFetchXattrs, type Xattrs } from '../../entry.js';
 import type { FileSystem } from '../../file_system.js';
 import { isDirectory, type Inode } from '../../layout.js';
-import { isReference, sharedName } from '../../names/shared_inodes.js';
+import { Fields, lookUp } from '../../namespace/lookup.js';
 import { NO_CONTENT } from '../cache/node.js';
 import { CommitWriter } from './commit_writer.js';
 import { reach } from './reach.js';
 import { EAGER_XATTRS, type Commit, type Committed, type Content, type EntryName, type ReadEntry } from './store.js';
-import type { StoredEntry, VfsStore } from './store.js';
+import type { VfsStore } from './store.js';
 
 const PAGE_NAMES = 512;
 /** Open objects remember their layouts. */
 const OPEN_OBJECTS_MAX = 1024;
-/** Each read of a hard link but the first follows the removal of its last name. */
-const LINK_READS_MAX = 8;
-const IODS: readonly FetchIod[] = [...ENTRY_IODS, ...EAGER_XATTRS.map((name) => ({ akey: xattrKey(name), type: 'single' as const }))];
+const FIELDS = new Fields(EAGER_XATTRS, true);
 
 /** The Vfs's store on a container with the DFS layout. */
 export class ContainerStore implements VfsStore {
@@ -95,23 +84,8 @@ export class ContainerStore implements VfsStore {
     }
   }
 
-  async readEntries(directory: ObjectId, names: readonly Buffer[], reads = 1): Promise<ReadEntry[]> {
-    const entries = await this.fetchEntries(directory, names);
-    const links = entries.flatMap((entry, i) =>
-      entry && !(entry instanceof Error) && isReference(entry.inode) ? [{ i, id: entry.inode.oid }] : [],
-    );
-    if (links.length === 0) return entries;
-    const shared = await this.fetchEntries(
-      this.superblockOid,
-      links.map(({ id }) => sharedName(id)),
-    );
-    for (const [j, { i, id }] of links.entries()) {
-      const inode = shared[j];
-      if (inode) entries[i] = inode instanceof Error ? inode : { ...inode, sharedId: id };
-      else if (reads === LINK_READS_MAX) entries[i] = new DaosError('IO', 'the inode of a hard link is missing');
-      else [entries[i]] = await this.readEntries(directory, [names[i] as Buffer], reads + 1);
-    }
-    return entries;
+  async readEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]> {
+    return lookUp(this.object(directory), names, FIELDS, { shared: this.fs.shared });
   }
 
   async listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }> {
@@ -192,24 +166,6 @@ export class ContainerStore implements VfsStore {
     await this.fs.container.runTx(async (tx) => {
       await ((await array.getSize({ tx })) === 0n ? array.punch({ idx: 0n, nr: 1n }, { tx }) : array.setSize(0n, { tx }));
     }, options);
-  }
-
-  private async fetchEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]> {
-    const object = this.object(directory);
-    const [only] = names;
-    const values = only && names.length === 1 ? [await object.fetch(undefined, only, IODS)] : await object.fetchMany(names, IODS);
-    return values.map(decodeEntry);
-  }
-}
-
-function decodeEntry([record, link, ...eager]: readonly FetchedValue[]): StoredEntry | Error | undefined {
-  try {
-    const entry = entryOf(record, link);
-    const stored = EAGER_XATTRS.flatMap((name, i): [string, Buffer][] => (eager[i]?.size ? [[name, Buffer.from(eager[i].data)]] : []));
-    return entry && { inode: entry.inode, target: entry.target, xattrs: stored.length === 0 ? NO_XATTRS : new Map(stored) };
-  } catch (error) {
-    if (isDaosError(error, 'IO')) return error;
-    throw error;
   }
 }
 

@@ -5,6 +5,7 @@ import type { Epoch, ObjectId } from '@daos/common';
 import type { InodeChange, WholeEntry, Xattrs } from '../../entry.js';
 import type { Inode } from '../../layout.js';
 import { LINK_XATTR } from '../../links/container_link.js';
+import type { Extent } from '../../namespace/change.js';
 import { ACCESS_ACL, DEFAULT_ACL } from '../../rules/acl.js';
 
 /** Read with every entry, because lookups, permission checks and creates need them. */
@@ -34,10 +35,7 @@ export interface Content {
   readonly isInFirstGroup: boolean;
 }
 
-export interface Extent {
-  readonly offset: bigint;
-  readonly data: Uint8Array;
-}
+export type { Extent };
 
 /** Replaces or removes an entry. `before`: the ID that it holds. */
 export interface EntryWrite extends EntryName {

@@ -1,7 +1,7 @@
-import type { ArrayLink, DaosObject, Tx } from '@daos/client';
-import { DaosError, objectIdEquals, type ObjectId } from '@daos/common';
+import type { DaosObject } from '@daos/client';
+import { objectIdEquals, type ObjectId } from '@daos/common';
 
-import { NO_XATTRS, entryFetchWithTarget, type FoundEntry, type WholeEntry } from '../entry.js';
+import { NO_XATTRS, type FoundEntry, type WholeEntry } from '../entry.js';
 import type { EntryPlace } from '../handles/handle.js';
 import { ROOT_NAME, S_IFMT, S_IFSHARED, encodeOid, type Inode } from '../layout.js';
 
@@ -16,8 +16,6 @@ export const LINKS_MAX = 0xffff_ffff;
 const SHARED_TYPE = 0xfen;
 const TYPE_SHIFT = 56n;
 const NAME_PREFIX = 'i:';
-/** Each try but the first follows the removal of the last name. */
-const TRIES_MAX = 32;
 
 /** What the names of a file hold once it has had more than one. */
 export function sharedIdOf({ hi, lo }: ObjectId): ObjectId {
@@ -56,26 +54,6 @@ export function leadsTo(held: ObjectId, oid: ObjectId): boolean {
   return objectIdEquals(held, isSharedId(held) ? sharedIdOf(oid) : oid);
 }
 
-/** What a name leads to, undefined when there is none. A second round trip for a file with several names. */
-export async function findEntry(
-  { shared }: { readonly shared: DaosObject },
-  folder: DaosObject,
-  name: Buffer,
-  tx?: Tx,
-  link?: ArrayLink,
-): Promise<FoundEntry | undefined> {
-  for (let tries = 1; tries <= TRIES_MAX; tries++) {
-    const found = await entryFetchWithTarget(folder, name, tx, link);
-    if (!found || !isReference(found.inode)) return found;
-    const { oid: sharedId } = found.inode;
-    const whole = await entryFetchWithTarget(shared, sharedName(sharedId), tx, link);
-    if (whole) return { ...whole, sharedId };
-    // the last name has gone between the two reads; in a transaction both are as of one moment
-    if (tx) break;
-  }
-  throw new DaosError('IO', 'the inode of a hard link is missing');
-}
-
 /** Where the inode of an entry stands that was found at a place. */
 export function placeOf(
   { shared }: { readonly shared: DaosObject },
@@ -83,9 +61,4 @@ export function placeOf(
   { sharedId }: Pick<FoundEntry, 'sharedId'>,
 ): EntryPlace {
   return sharedId ? { folder: shared, name: sharedName(sharedId), path: place.path } : place;
-}
-
-/** The id that the name of an entry holds. */
-export function heldId({ inode, sharedId }: Pick<FoundEntry, 'inode' | 'sharedId'>): ObjectId {
-  return sharedId ?? inode.oid;
 }

@@ -17,6 +17,9 @@ export interface Link {
   readonly lease?: Lease;
 }
 
+/** A link, or without an ID the absence of an entry. */
+export type Expected = Omit<Link, 'oid'> & { readonly oid: ObjectId | undefined };
+
 /** The link of an open folder. While it is in use, its target promises to keep it, and need not be asked by each call. */
 export class FolderLink implements Link {
   private own: Lease | undefined;
@@ -60,7 +63,7 @@ export class BrokenLinks extends Error {
 }
 
 /** Lets the transaction fail unless the links hold when it commits. No round trip. */
-export function expectLinks(tx: Transaction, links: readonly Link[]): void {
+export function expectLinks(tx: Transaction, links: readonly Expected[]): void {
   for (const { folder, name, oid, lease } of links) {
     if (lease) tx.rely(lease);
     else entryExpect(tx, folder, name, oid);
@@ -79,14 +82,16 @@ export function unleased(tx: Tx, links: readonly Link[]): readonly Link[] {
 }
 
 /** Reads the links, all at once, and returns those that do not hold. */
-export async function brokenOf(tx: Tx | undefined, links: readonly Link[]): Promise<Link[]> {
-  const byFolder = new Map<DaosObject, Link[]>();
+export async function brokenOf<T extends Expected>(tx: Tx | undefined, links: readonly T[]): Promise<T[]> {
+  const byFolder = new Map<DaosObject, T[]>();
   for (const link of links) if (!byFolder.get(link.folder)?.push(link)) byFolder.set(link.folder, [link]);
   const reads = [...byFolder].map(async ([folder, siblings]) => {
     const names = siblings.map(({ name }) => name);
     const oids = await entryFetchOids(folder, names, tx);
-    return siblings.filter(({ oid }, i) => !oids[i] || !objectIdEquals(oids[i], oid));
+    return siblings.filter(({ oid }, i) => (oids[i] && oid ? !objectIdEquals(oids[i], oid) : oids[i] !== oid));
   });
+  // A transaction cannot restart while one of its reads is in flight.
+  await Promise.allSettled(reads);
   return (await Promise.all(reads)).flat();
 }
 
