@@ -14,7 +14,6 @@ import type { MkdirOptions, OpenOptions, SpecialOptions } from './names/create.j
 import { linkEntry } from './names/hard_link.js';
 import { removeEntry, type RemoveOptions } from './names/remove.js';
 import { exchangeEntries, renameEntry } from './names/rename.js';
-import { FileLink } from './namespace/lookup.js';
 import { PathEntries, spotOf, type PathSpot } from './path_entries.js';
 import { PathFiles, type PathOpenOptions } from './path_files.js';
 import { ENTRY, PathWalker, TARGET, type WalkOptions } from './path_walk.js';
@@ -142,14 +141,14 @@ export class Dfs {
     return name ? folder.handleOf(folder.entryPlace(name, 'lookup'), found, options.access ?? 'r') : folder.duplicate();
   }
 
-  /** Two round trips for a file in a known folder: its entry, then size and times of its data. */
-  stat(path: PathLike): Promise<DfsStat> {
-    return this.statOf(path, TARGET);
+  /** In a known directory, one round trip for a small file that is stored with its entry, and otherwise two. */
+  async stat(path: PathLike): Promise<DfsStat> {
+    return (await this.entries.stat(path, true)).stat;
   }
 
   /** As `stat`, of a symlink itself. */
-  lstat(path: PathLike): Promise<DfsStat> {
-    return this.statOf(path, ENTRY);
+  async lstat(path: PathLike): Promise<DfsStat> {
+    return (await this.entries.stat(path, false)).stat;
   }
 
   async setAttributes(path: PathLike, change: AttributeChange): Promise<DfsStat> {
@@ -283,11 +282,6 @@ export class Dfs {
     for (const [i, inode] of (await createFolders(this.fs, spot, below, options)).entries()) {
       at = at?.took(at.entryPlace(names[i] ?? spot.name, 'mkdir'), inode);
     }
-  }
-
-  private statOf(path: PathLike, { end }: WalkOptions): Promise<DfsStat> {
-    const options = { end, link: FileLink.STAT };
-    return this.entries.read(path, 'stat', options, (handle, tx, { inode, small }) => handle.statFrom(inode, tx, small));
   }
 
   /** What concerns data goes by the file, whatever becomes of its name. */

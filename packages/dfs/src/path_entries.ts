@@ -1,4 +1,5 @@
 import type { Tx } from '@daos/client';
+import type { ObjectId } from '@daos/common';
 
 import type { FoundEntry } from './entry.js';
 import { DfsError, type ErrnoName } from './error.js';
@@ -9,8 +10,9 @@ import type { DfsHandle } from './handles/handle.js';
 import { pathText, type PathLike } from './name.js';
 import type { Spot } from './namespace/change.js';
 import { checkLinks, type Link } from './namespace/link.js';
-import { findEntry } from './namespace/lookup.js';
+import { FileLink, findEntry } from './namespace/lookup.js';
 import { ENTRY, type Leaf, type PathWalker, type WalkOptions } from './path_walk.js';
+import type { DfsStat } from './stat.js';
 
 /** A name in a folder that a path leads to. */
 export interface PathSpot {
@@ -35,6 +37,14 @@ export class PathEntries {
   /** The entry that a path names, as of one moment. The root has one, too. */
   find(path: PathLike, syscall: string, end: WalkOptions): Promise<Found> {
     return this.walker.read(path, syscall, end, (leaf, tx) => foundIn(leaf, syscall, path, tx));
+  }
+
+  stat(path: PathLike, follow: boolean): Promise<{ readonly oid: ObjectId; readonly stat: DfsStat }> {
+    return this.walker.read(path, 'stat', { end: follow ? 'target' : 'entry', link: FileLink.STAT }, async (leaf, tx) => {
+      const { folder, name } = leaf;
+      const found = leaf.found ?? (await foundIn(leaf, 'stat', path, tx)).found;
+      return { oid: found.inode.oid, stat: await (name ? folder.statFound(name, found, tx) : folder.statFrom(found.inode, tx)) };
+    });
   }
 
   /** EINVAL when the path names no symlink. */

@@ -1,3 +1,4 @@
+import type { SmallArray } from '@daos/client';
 import { hlcToUnixNs } from '@daos/common';
 
 import type { InodeChange } from './entry.js';
@@ -148,4 +149,8 @@ export function effectiveTimes(inode: Inode, modifiedEpoch: bigint): Times {
 export function statOfInode(inode: Inode, { mtimeNs, ctimeNs }: Times, content: ContentState = {}, size = 0n, chunkSize = 0): DfsStat {
   const shown = isFile(inode) ? size : isDirectory(inode) ? DIRECTORY_SIZE : isSymlink(inode) ? BigInt(inode.valueLength) : 0n;
   return new DfsStat(inode.mode, shown, isFile(inode) ? chunkSize : 0, inode.uid, inode.gid, mtimeNs, ctimeNs, inode, content);
+}
+
+export function statOfFile(inode: Inode, { size, maxEpoch: epoch, isWhole }: Omit<SmallArray, 'content'>, chunkSize: number): DfsStat {
+  return statOfInode(inode, effectiveTimes(inode, epoch), isWhole ? { epoch, storedBytes: size } : { epoch }, size, chunkSize);
 }

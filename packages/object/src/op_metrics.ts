@@ -27,6 +27,7 @@ export const OP_OF_RPC: Readonly<Record<string, ObjOp>> = {
   OBJ_UPDATE: 'update',
   OBJ_FETCH: 'fetch',
   OBJ_FETCH_LINKED: 'fetch',
+  OBJ_FETCH_LEASED: 'fetch',
   OBJ_DUMP: 'fetch',
   OBJ_MAX_EPOCHS: 'key_query',
   OBJ_PUNCH: 'obj_punch',

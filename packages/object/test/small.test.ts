@@ -2,7 +2,8 @@ import { DaosError, IodType, ObjectType, objectClassByName, objectIdEncode, type
 
 import { FIRST_DKEY, encodeChunk, withBoundMark } from '../src/bound.js';
 import { DcTx, NearIds, dcObjDump, dcObjFetchLinked, dcObjFetchMany, dcObjOpen, dcObjPunch } from '../src/dc/index.js';
-import { dcObjFetch, dcObjUpdate, dcTxRun, type DcObject, type ObjOptions } from '../src/dc/index.js';
+import { dcObjFetch, dcObjUpdate, dcSessionOpen, dcTxRun, type DcObject, type ObjOptions } from '../src/dc/index.js';
+import { LeaseLevel } from '../src/rpc.js';
 import { EcSystem } from './ec/ec_system.js';
 
 const AKEY = Buffer.from('0');
@@ -99,6 +100,33 @@ describe.each([
     await read(holder, { tx });
     await write(array, 'another');
     expect(await read(holder, { epoch: tx.epoch })).toEqual([3n, 'one']);
+  });
+
+  it.each(['near', 'apart'] as const)('brings a lease on the array %s, which another client recalls', async (where) => {
+    const holder = newHolder(holderClass);
+    const array = await link(holder, arrayClass, where);
+    await write(array, 'one');
+    await system.settled();
+    const session = dcSessionOpen(holder.cont, AKEY);
+    const leaseOf = ({ oid }: DcObject) => session.lease(oid, undefined, { recalled: () => undefined });
+    try {
+      await session.acquire([leaseOf(system.open('S6', 64))], LeaseLevel.SHARED);
+      const lease = leaseOf(array);
+      calls = [];
+      await session.withGrants(async (grants) => {
+        const [found] = await dcObjFetchLinked(holder, [NAME], [ENTRY], { ...LINK, grants });
+        expect(found?.array?.content?.toString()).toBe('one');
+        if (found?.array?.grant) await session.adopt(lease, found.array.grant, grants);
+      });
+      const counts = ['OBJ_FETCH_LEASED', 'OBJ_ACQUIRE'].map((rpc) => calls.filter((name) => name === rpc).length);
+      expect([lease.level, ...counts]).toEqual([LeaseLevel.SHARED, where === 'near' ? 1 : 2, array.objectClass.groupSize - 1]);
+      const { pool } = holder.cont;
+      const other = { ...holder.cont, pool: Object.create(pool, { system: { value: Object.create(pool.system) } }) };
+      await write(dcObjOpen(other, array.oid, { writable: true }), 'two');
+      expect(lease.level).toBe(LeaseLevel.NONE);
+    } finally {
+      await session.close();
+    }
   });
 
   it('is fetched alone from older engines, which are asked once', async () => {

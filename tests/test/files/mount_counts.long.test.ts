@@ -116,6 +116,19 @@ const obstacle = mountObstacle();
     await expectLeastCost('ls -lR fresh/listed; ! test -e fresh/listed/tree/missing', { commits: 0, reads: 0 });
   });
 
+  it.each([
+    ['by name are one per file', 'named', 'find tree -type f | while read f; do echo "named/cold-named/$f"; done | xargs cat', 1.25],
+    ['in a walk are shared', 'walked', 'tar c walked/cold-walked', 0.5],
+  ])('for cold reads %s', async (_, name, script, most) => {
+    await unmountAllBut(0);
+    await mount(name, '--async');
+    await shell(`mkdir ${name}/cold-${name}; tar xf tree.tar -C ${name}/cold-${name}`);
+    await unmountAllBut(0);
+    await mount(name);
+    expect((await costOf(`${script} | wc -c`)).reads / FILES).toBeLessThan(most);
+    await shell(`diff -r tree ${name}/cold-${name}/tree`);
+  });
+
   it('for large reads land in buffers that are reused', async () => {
     const preload = join(temp.work, 'count.cjs');
     writeFileSync(

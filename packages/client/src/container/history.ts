@@ -108,7 +108,7 @@ export function changeHold(container: Container, change: HoldChange): Promise<vo
   return dcContChangeHold(dcOf(container), change);
 }
 
-function dcOf(container: Container): DcCont {
+export function dcOf(container: Container): DcCont {
   assert(container instanceof ClientContainer, 'the container was opened by this library');
   return container.dc;
 }

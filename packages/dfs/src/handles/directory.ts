@@ -21,7 +21,7 @@ import { exchangeEntries, renameEntry, type RenameOptions } from '../names/renam
 import { placeOf } from '../namespace/shared_inodes.js';
 import { withContents, withInodes, type DirectoryEntry, type DirectoryEntryPlus, type DirectoryEntryWithContent } from './listed.js';
 import { DfsSpecial } from './special.js';
-import { effectiveTimes, statOfInode, type DfsStat } from '../stat.js';
+import { effectiveTimes, statOfFile, statOfInode, type DfsStat } from '../stat.js';
 import { DfsSymlink } from './symlink.js';
 import { XattrStore } from '../xattr.js';
 
@@ -173,7 +173,15 @@ export class DfsDirectory extends DfsHandle {
     const entry = this.entryPlace(name, 'stat');
     const found = await dfsCall('stat', entry.path, () => findEntry(this.fs, this.object, entry.name, undefined, FileLink.STAT));
     if (!found) throw new DfsError('ENOENT', 'stat', entry.path);
-    return this.anyHandleOf(entry, found, 'r').statFrom(found.inode, undefined, found.small);
+    return this.statFound(name, found);
+  }
+
+  /** Attributes of an entry that was just read. A file that came with it is not opened. */
+  async statFound(name: PathLike, found: FoundEntry, tx?: Tx): Promise<DfsStat> {
+    const { inode, small } = found;
+    if (!small || !isFile(inode)) return this.anyHandleOf(this.entryPlace(name, 'stat'), found, 'r').statFrom(inode, tx);
+    this.fs.metrics?.count('STAT');
+    return statOfFile(inode, small, this.fs.chunkSizeOf(inode));
   }
 
   /** A second handle of this folder, to be closed on its own. */

@@ -7,7 +7,7 @@ import { DfsError, RolledBack, dfsCall, unless } from '../error.js';
 import { objectLife, type FileSystem } from '../file_system.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import type { Inode } from '../layout.js';
-import { effectiveTimes, statOfInode, type DfsStat } from '../stat.js';
+import { effectiveTimes, statOfFile, statOfInode, type DfsStat } from '../stat.js';
 
 /** Offsets and lengths are bytes. */
 export type Offset = number | bigint;
@@ -254,8 +254,8 @@ export class DfsFile extends DfsHandle {
   }
 
   protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx, small?: SmallArray): Promise<DfsStat> {
-    const [own, { size, maxEpoch: epoch, isWhole }] = await Promise.all([inode, small ?? this.array.stat(tx && { tx })]);
-    return statOfInode(own, effectiveTimes(own, epoch), isWhole ? { epoch, storedBytes: size } : { epoch }, size, this.chunkSize);
+    const [own, array] = await Promise.all([inode, small ?? this.array.stat(tx && { tx })]);
+    return statOfFile(own, array, this.chunkSize);
   }
 
   protected override async resize(size: Offset): Promise<void> {

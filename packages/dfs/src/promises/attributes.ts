@@ -2,7 +2,6 @@ import type { Dfs } from '../dfs.js';
 import type { AttributeChange } from '../handles/handle.js';
 import { S_ISVTX, isDirectory, type Inode } from '../layout.js';
 import type { PathLike } from '../name.js';
-import { FileLink } from '../namespace/lookup.js';
 import { ENTRY, TARGET } from '../path_walk.js';
 import { withoutSetId } from '../rules/access.js';
 import { UINT32_MAX, integerArgument, timeArgument } from './arguments.js';
@@ -42,11 +41,7 @@ export async function editPath(dfs: Dfs, path: PathLike, follow: boolean, edit: 
 }
 
 export async function statPath(dfs: Dfs, path: PathLike, follow: boolean): Promise<InodeStat> {
-  const options = { end: follow ? 'target' : 'entry', link: FileLink.STAT } as const;
-  return dfs.entries.read(absolute(path), 'stat', options, async (handle, tx, { inode, small }) => ({
-    oid: inode.oid,
-    stat: await handle.statFrom(inode, tx, small),
-  }));
+  return dfs.entries.stat(absolute(path), follow);
 }
 
 /** The inode at a path, without reading its data. */

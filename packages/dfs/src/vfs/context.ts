@@ -41,8 +41,8 @@ export class Context {
   constructor(readonly options: VfsOptions) {
     this.store = options.store;
     this.cache = new InodeCache(options, (subject, level, isLost) => this.recalled(subject, level, isLost));
-    this.loader = new Loader(this.cache, this.store, options.isImmutable ?? false);
     this.chunks = new ChunkCache(this);
+    this.loader = new Loader(this.cache, this.chunks, this.store, options.isImmutable ?? false);
   }
 
   /** Runs a function of the view until it lacks nothing. `startedAt`: what was read after this tick is recent enough. */

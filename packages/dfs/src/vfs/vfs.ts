@@ -379,7 +379,7 @@ export class Vfs {
   private find(view: View, parent: Node, name: Buffer): () => Entry | Absent {
     const { kernel } = this.context;
     const holder = view.directory(parent);
-    let node = parent.state === 'freed' ? undefined : view.entry(holder, name);
+    let node = parent.state === 'freed' ? undefined : view.entry(holder, name, 0, true);
     if (node?.lease) {
       view.content(node);
       node = view.entry(holder, name, view.emptySince(node));

@@ -60,8 +60,8 @@ export class View {
 
   /** Whether this client holds the lease at a level. Each operation asks the targets at most once. */
   holds(lease: ObjectLease, owner: Node | undefined, level: LeaseLevel): boolean {
-    const { cache, options, loader } = this.context;
-    if (!options.usesLeases || options.isImmutable || this.isWary) return false;
+    const { cache, loader } = this.context;
+    if (!this.takesLeases) return false;
     if (cache.leases.holds(lease, level)) return true;
     if ((this.asked?.get(lease) ?? LeaseLevel.NONE) >= level || !cache.leases.mayGet(lease, level)) return false;
     (this.asked ??= new Map()).set(lease, level);
@@ -91,8 +91,8 @@ export class View {
     return node.directory;
   }
 
-  /** What a name leads to. `after`: a tick after which it must have been read, unless it is leased. */
-  entry(holder: Holder, name: Buffer, after = 0): Node | undefined {
+  /** What a name leads to. `after`: a tick after which it must have been read, unless it is leased. `needsContent`: `content` is called next. */
+  entry(holder: Holder, name: Buffer, after = 0, needsContent = false): Node | undefined {
     const dentry = holder.entries.get(keyOf(name));
     if (dentry?.batch) {
       // A change without a lease may still turn out to be a conflict.
@@ -103,7 +103,10 @@ export class View {
     const at = dentry?.node && cache.isEvicted(dentry.node) ? 0 : (dentry?.at ?? holder.completeAt);
     const mayGuess = this.mayGuess && !this.isWary && at > 0 && !cache.isLeased(at, holder.lease);
     if (mayGuess) [this.hasGuessed, this.oldestUnleasedAt] = [true, 0];
-    else if (!this.isCurrent(at, holder.lease, holder.owner, after)) waitFor(loader.lookUp(holder, name));
+    else if (!this.isCurrent(at, holder.lease, holder.owner, after)) {
+      const level = this.takesLeases ? LeaseLevel.SHARED : LeaseLevel.NONE;
+      waitFor(loader.lookUp(holder, name, needsContent && !dentry?.node ? level : undefined));
+    }
     return dentry?.node;
   }
 
@@ -190,6 +193,11 @@ export class View {
     if (node.state !== 'linked' || this.isCurrent(node.xattrsAt, home.holder.lease, home.holder.owner)) return node.xattrs;
     if (home.batch && node.xattrsAt > home.holder.lease.heldSince) return node.xattrs;
     return waitFor(journal.flush(node).then(() => loader.xattrs(node)));
+  }
+
+  private get takesLeases(): boolean {
+    const { usesLeases, isImmutable } = this.context.options;
+    return usesLeases && !isImmutable && !this.isWary;
   }
 
   private hasContent(node: Node, isLeased: boolean): boolean {

@@ -1,11 +1,11 @@
 // A client's store on the simulated cluster, with the real lease session.
 import { DaosError, Retry, isDaosError, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
-import { LeaseSession, type ObjectState, type SessionTransport } from '@daos/object/dc';
+import { LeaseSession, type ArrayLink, type ObjectState, type SessionTransport, type SmallArray } from '@daos/object/dc';
 import { acquire, admit, type Caller } from '@daos/object/ds';
 import { LeaseLevel, type SessionAcquire, type SessionPoll } from '@daos/object/rpc';
 import { SimRpc } from '@daos/simulation';
 
-import type { Inode } from '../../src/layout.js';
+import { isFile, type Inode } from '../../src/layout.js';
 import { EAGER_XATTRS, type Commit, type Content, type EntryName, type VfsStore } from '../../src/vfs/store/store.js';
 import type { Cluster, Key, Modification, Outcome, Process, Target, Work } from './cluster.js';
 import { ROOT, SUPERBLOCK } from './model_container.js';
@@ -23,6 +23,8 @@ export class SimStore implements VfsStore, SessionTransport {
   mapVersion: number;
   /** Requests for objects; polls do not count. */
   rpcs = 0;
+  /** Whether a lookup finds a file on the target of its entry. */
+  isNear = (): boolean => false;
   private readonly rpc: SimRpc<Work, Outcome>;
   private lo: bigint;
   private stamp = 0n;
@@ -124,13 +126,14 @@ export class SimStore implements VfsStore, SessionTransport {
     return Promise.resolve(this.cluster.closedHandles.has(this.handle));
   }
 
-  readEntries(directory: ObjectId, names: readonly Buffer[]) {
+  readEntries(directory: ObjectId, names: readonly Buffer[], link?: ArrayLink) {
     return Promise.all(
       names.map(async (name) => {
         const entry = await this.get({ oid: directory, dkey: name }, () => this.container.entry({ directory, name }));
         // The inode of a hard link takes a second read, under a lease of its own.
         const found = entry?.sharedId ? await this.get({ oid: SUPERBLOCK }, () => this.container.entry({ directory, name })) : entry;
-        return found && { ...found, xattrs: new Map([...found.xattrs].filter(([key]) => EAGER_XATTRS.includes(key))) };
+        const small = found && link && isFile(found.inode) && this.isNear() ? await this.small(found.inode.oid, link) : undefined;
+        return found && { ...found, small, xattrs: new Map([...found.xattrs].filter(([key]) => EAGER_XATTRS.includes(key))) };
       }),
     );
   }
@@ -219,6 +222,17 @@ export class SimStore implements VfsStore, SessionTransport {
     return this.put({ writes: [{ oid }], reads: [], fence: undefined, space: 'none' }, () =>
       this.container.object(oid).resize(Number(size), this.container.nextEpoch()),
     );
+  }
+
+  private async small(oid: ObjectId, { grants, contentBytesMax }: ArrayLink): Promise<SmallArray | undefined> {
+    const index = this.placesOf(oid).find(({ isWhole }) => isWhole)?.target as number;
+    const [caller, instance] = [this.caller(0n), grants?.instanceAt(index) ?? 0n];
+    return this.call(index, 3000, async (target) => {
+      const [level] = await acquire(target, target.table, caller, target.table.find(caller, instance), [{ oid }], LeaseLevel.SHARED);
+      const { size, epoch: maxEpoch } = this.container.content(oid);
+      const content = size <= contentBytesMax ? Buffer.from(this.container.data(oid)) : undefined;
+      return { size, maxEpoch, isWhole: true, content, grant: level ? { oid, target: index, shard: 0 } : undefined };
+    }).catch(() => undefined);
   }
 
   private writeAt({ oid }: Inode, data: Buffer, at: bigint | undefined) {

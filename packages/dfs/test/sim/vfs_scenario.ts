@@ -125,6 +125,7 @@ async function run(simulation: Simulation<Message>): Promise<void> {
       // The agent closes the handles of a process that has died, unless its whole machine has.
       if (self.random.below(2)) cluster.closedHandles.add(`${name} ${self.incarnation - 1}`);
       const store = new SimStore(self, cluster);
+      store.isNear = () => self.random.below(4) > 0;
       const commit = store.commit.bind(store);
       if (name === 'm0') store.commit = (one) => (simulation.reach('commit'), commit(one));
       const kernel = new ModelKernel(self, store, durability);

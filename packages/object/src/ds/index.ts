@@ -38,7 +38,7 @@ import {
   type ObjCpdIn,
 } from '../rpc.js';
 import { OBJ_RELAY } from '../rpc/relay.js';
-import { OBJ_DUMP, OBJ_FETCH_LINKED, OBJ_MAX_EPOCHS } from '../rpc/small.js';
+import { OBJ_DUMP, OBJ_FETCH_LEASED, OBJ_FETCH_LINKED, OBJ_MAX_EPOCHS } from '../rpc/small.js';
 import { startEncoding } from './ec/encode/start_encoding.js';
 import { servePicture } from './ec/picture.js';
 import { provideMaps } from './ec/pool_rules.js';
@@ -74,6 +74,7 @@ export function serveObjects(xs: Xstream, lookup?: HandleLookup): ObjTarget {
   const keys = (op: KeyOp): { meter: OpMeter } => ({ meter: metrics.keys(op) });
   target.serve(OBJ_FETCH, serveFetch, { meter: metrics.io('fetch'), requestClass: FETCH_CLASS });
   target.serve(OBJ_FETCH_LINKED, serveLinked, { meter: metrics.io('fetch'), requestClass: ITEMS_CLASS });
+  target.serve(OBJ_FETCH_LEASED, serveLinked, { meter: metrics.io('fetch'), requestClass: ITEMS_CLASS });
   target.serve(OBJ_MAX_EPOCHS, serveMaxEpochs, keys('key_query'));
   target.serve(OBJ_DUMP, serveDump, { meter: metrics.io('fetch'), requestClass: ITEMS_CLASS });
   serveWrites(target, { single: OBJ_UPDATE, replicas: OBJ_REPLICATED_UPDATE }, serveUpdate, {

@@ -52,6 +52,17 @@ export const OBJ_FETCH_LINKED = defineRpc({
   reply: { ...itemsOut, items: f.array(f.nullable(f.struct(linked))) },
 });
 
+/** As `OBJ_FETCH_LINKED`. With `isLeased`, the target has granted the session a shared lease on the array before it read it. */
+export const OBJ_FETCH_LEASED = defineRpc({
+  name: 'OBJ_FETCH_LEASED',
+  module: MODULE,
+  version: VERSION,
+  index: 200,
+  callers: 'anyone',
+  request: { ...linkedIn, instance: f.u64 },
+  reply: { ...itemsOut, items: f.array(f.nullable(f.struct({ ...linked, isLeased: f.bool }))) },
+});
+
 const dumped = { dkey: f.bytes, iod, value: fetchedIod };
 
 /** All values of objects or dkeys as of a snapshot. */
@@ -82,7 +93,7 @@ export const OBJ_MAX_EPOCHS = defineRpc({
 export type ObjShardEpoch = MessageOf<typeof shardEpoch>;
 export type ObjItem = MessageOf<typeof item>;
 export type ObjItemsOut<T> = MessageOf<typeof itemsOut> & { readonly items: readonly (T | undefined)[] };
-export type ObjLinkedIn = MessageOf<typeof linkedIn>;
-export type ObjLinked = MessageOf<typeof linked>;
+export type ObjLinkedIn = MessageOf<typeof linkedIn> & { readonly instance?: bigint | undefined };
+export type ObjLinked = MessageOf<typeof linked> & { readonly isLeased?: boolean };
 export type ObjArrayState = MessageOf<typeof arrayState>;
 export type ObjDumped = MessageOf<typeof dumped>;

@@ -18,6 +18,9 @@ const CREDIT_PER_HIT = 4;
  * a power of two could meet the last read of a chunk every time.
  */
 const PROBE_INTERVAL = 17;
+/** Lookups of files that bring their content although none is read, and how many more each read of a small file allows. */
+const LOOKUP_CREDIT_MAX = 32;
+const LOOKUPS_PER_READ = 2;
 
 interface Chunk {
   readonly buffer: Buffer;
@@ -44,6 +47,7 @@ export class ChunkCache {
   /** The buffer of the chunk that was evicted last. */
   private spare: Buffer | undefined;
   private credit = CREDIT_MAX;
+  private lookupCredit = LOOKUP_CREDIT_MAX;
   private missesWithoutCredit = 0;
 
   constructor(private readonly context: Pick<Context, 'cache' | 'store'>) {
@@ -56,6 +60,7 @@ export class ChunkCache {
   async read(node: Node, into: Buffer, offset: bigint, size: bigint): Promise<Found> {
     const { chunkBytes, context } = this;
     const file = this.fileOf(node);
+    if (offset === 0n && size <= CHUNK_BYTES_MAX) this.lookupCredit = Math.min(LOOKUP_CREDIT_MAX, this.lookupCredit + LOOKUPS_PER_READ);
     const end = Number(offset) + into.length;
     if (file && end <= file.length) {
       if (end === file.length) this.files.delete(node.id);
@@ -90,12 +95,32 @@ export class ChunkCache {
     return node.content.size > 0n && node.content.size <= CHUNK_BYTES_MAX && !this.fileOf(node);
   }
 
-  /** Fetches all of a small file, whose size is known under its lease. */
-  async readAhead(node: Node): Promise<void> {
+  /** Fetches all of small files, whose sizes are known under their leases. */
+  async readAhead(nodes: readonly Node[], onError: (error: unknown) => undefined): Promise<void> {
     const { cache, store } = this.context;
-    const [buffer, at] = [Buffer.allocUnsafe(Number(node.content.size)), cache.tick()];
-    const { length, hasHoles } = await store.read(node.inode, buffer, 0n);
-    if (!hasHoles) this.files.set(node.id, { buffer, length, at });
+    const [at, sizes] = [cache.tick(), nodes.map(({ content }) => Number(content.size))];
+    const contents = await store.readSmall?.(nodes.map(({ oid }) => oid)).catch(onError);
+    const read = async (node: Node, i: number): Promise<void> => {
+      if (contents?.[i]) return this.keep(node, contents[i], at);
+      const buffer = Buffer.allocUnsafe(sizes[i] as number);
+      const { length, hasHoles } = await store.read(node.inode, buffer, 0n);
+      if (!hasHoles) this.files.set(node.id, { buffer, length, at });
+    };
+    await Promise.all(nodes.map((node, i) => read(node, i).catch(onError)));
+  }
+
+  /** Whether programs read the small files that they look up. */
+  get expectsReads(): boolean {
+    return this.lookupCredit > 0;
+  }
+
+  fileLookedUp(): void {
+    if (this.lookupCredit > 0) this.lookupCredit--;
+  }
+
+  /** Takes in a whole file as it was after the tick `at`. It is copied, so that it does not keep a reply alive. */
+  keep(node: Node, content: Buffer, at: number): void {
+    if (content.length > 0) this.files.set(node.id, { buffer: Buffer.from(content), length: content.length, at });
   }
 
   private fileOf(node: Node): Chunk | undefined {

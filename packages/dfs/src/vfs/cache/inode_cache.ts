@@ -162,8 +162,8 @@ export class InodeCache {
   }
 
   /** Call it before the store is asked for a node's content, and `installContent` afterwards, whatever the outcome. */
-  beginContentRead(node: Node): ContentRead {
-    const read = { node, begunAt: this.tick(), added: undefined };
+  beginContentRead(node: Node, begunAt = this.tick()): ContentRead {
+    const read = { node, begunAt, added: undefined };
     (node.contentReads ??= []).push(read);
     return read;
   }

@@ -1,14 +1,16 @@
-import { LeaseLevel, type ObjectLease } from '@daos/client';
+import { LeaseLevel, type ArrayLink, type ObjectLease } from '@daos/client';
 import { isDaosError, objectIdEquals, objectIdToKey, objectIdToString, type ObjectId } from '@daos/common';
 import { forEachLimit, getLogger } from '@daos/gurt';
 
 import { unlessDer } from '../../error.js';
 import { objectLife } from '../../file_system.js';
-import type { Entry } from '../../namespace/lookup.js';
+import { isFile } from '../../layout.js';
+import { FileLink, type Entry } from '../../namespace/lookup.js';
 import { sharedIdOf, sharedName } from '../../namespace/shared_inodes.js';
 import { walkTree } from '../../namespace/walk.js';
-import type { Content, ReadEntry, VfsStore } from '../store/store.js';
+import { fileContent, type Content, type ReadEntry, type VfsStore } from '../store/store.js';
 import type { Listed } from '../types.js';
+import type { ChunkCache } from './chunk_cache.js';
 import { keyOf, type InodeCache } from './inode_cache.js';
 import type { Holder, Node } from './node.js';
 
@@ -25,6 +27,7 @@ type Searched = Pick<Entry, 'name' | 'inode'>;
 export class Loader {
   constructor(
     private readonly cache: InodeCache,
+    private readonly chunks: ChunkCache,
     private readonly store: VfsStore,
     /** Targets report the present state of an object, which is not that of a snapshot. */
     private readonly isSnapshot: boolean,
@@ -65,9 +68,14 @@ export class Loader {
     if (found instanceof Error) throw found;
   }
 
-  /** As `entry`. A directory in which this client alone keeps creating names is listed, so that it need not ask for each. */
-  async lookUp(holder: Holder, name: Buffer): Promise<void> {
-    await this.entry(holder, name);
+  /**
+   * As `entry`. With `fileLevel`, the same request describes a small file, and leases it unless that is `NONE`. A directory in which this
+   * client alone keeps creating names is listed, so that it need not ask for each.
+   */
+  async lookUp(holder: Holder, name: Buffer, fileLevel?: LeaseLevel): Promise<void> {
+    if (fileLevel === undefined) await this.entry(holder, name);
+    else if (fileLevel === LeaseLevel.NONE) await this.entryWithFile(holder, name, undefined);
+    else await this.cache.leases.withGrants((grants) => this.entryWithFile(holder, name, grants));
     if (!holder.owner || holder.entries.get(keyOf(name))?.node || !this.cache.leases.holds(holder.lease, LeaseLevel.EXCLUSIVE)) return;
     if (!LISTING_MISSES.includes(++holder.misses)) return;
     let left = holder.misses * NAMES_PER_MISS;
@@ -148,6 +156,29 @@ export class Loader {
     const [first] = nodes;
     const wanted = new Set(nodes.map(({ oid }) => objectIdToKey(oid)));
     return first !== undefined && (await this.search(first, (oid) => wanted.has(objectIdToKey(oid)))) === 'found';
+  }
+
+  private async entryWithFile(holder: Holder, name: Buffer, grants: ArrayLink['grants']): Promise<void> {
+    const { cache, chunks, store } = this;
+    const at = cache.tick();
+    const link = (grants ?? this.isSnapshot) && chunks.expectsReads ? FileLink.CONTENT : FileLink.STAT;
+    const [found] = await store.readEntries(holder.oid, [name], { grants, ...link });
+    if (found instanceof Error) throw found;
+    // This client may have modified a file that it knows while the request was in flight.
+    const isNew = found && isFile(found.inode) && !cache.find(found.inode.oid);
+    cache.install(holder, keyOf(name), found, at);
+    if (!isNew) return;
+    chunks.fileLookedUp();
+    const [node, { small }] = [cache.find(found.inode.oid), found];
+    if (!node?.lease || !small || small.size > store.chunkSizeOf(node.inode)) return;
+    const read = cache.beginContentRead(node, at);
+    let isLeased = false;
+    if (grants && small.grant) {
+      await cache.leases.adopt(node.lease, small.grant, grants);
+      isLeased = grants.stands(small.grant) && cache.leases.holds(node.lease, LeaseLevel.SHARED);
+    }
+    cache.installContent(read, fileContent({ isInFirstGroup: true, ...small }), isLeased);
+    if (small.content && node.dataFloor < at) chunks.keep(node, small.content, isLeased ? cache.tick() : at);
   }
 
   /** Returns the nodes whose state the targets have not reported. */

@@ -121,7 +121,7 @@ export class WalkAhead {
     await Promise.all(new Set(nodes.flatMap(({ loadingAhead }) => loadingAhead ?? [])));
     await this.lease(nodes, level);
     const leased = nodes.filter((node) => this.lacksContent(kind, node) && cache.isLeased(node.contentAt, node.lease));
-    if (kind === 'read') await Promise.all(leased.map((node) => chunks.readAhead(node).catch(leaveToCaller)));
+    if (kind === 'read') await chunks.readAhead(leased, leaveToCaller);
     if (kind !== 'list') return;
     const children = await Promise.all(leased.map(({ directory }) => this.list(directory as Holder).catch(leaveToCaller)));
     await this.lease([...new Set(children.flatMap((some) => some ?? []))], level);

@@ -1,4 +1,13 @@
-import { PRIVATE_DKEY, integerKey, type ArrayObject, type DaosObject, type LeaseSession, type ObjectState } from '@daos/client';
+import {
+  PRIVATE_DKEY,
+  integerKey,
+  type ArrayLink,
+  type ArrayObject,
+  type DaosObject,
+  type LeaseSession,
+  type ObjectState,
+} from '@daos/client';
+import { readSmallArrays } from '@daos/client/internal';
 import { isDaosError, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
@@ -10,7 +19,7 @@ import { Fields, lookUp } from '../../namespace/lookup.js';
 import { NO_CONTENT } from '../cache/node.js';
 import { CommitWriter } from './commit_writer.js';
 import { reach } from './reach.js';
-import { EAGER_XATTRS, type Commit, type Committed, type Content, type EntryName, type ReadEntry } from './store.js';
+import { EAGER_XATTRS, fileContent, type Commit, type Committed, type Content, type EntryName, type ReadEntry } from './store.js';
 import type { VfsStore } from './store.js';
 
 const PAGE_NAMES = 512;
@@ -84,8 +93,8 @@ export class ContainerStore implements VfsStore {
     }
   }
 
-  async readEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]> {
-    return lookUp(this.object(directory), names, FIELDS, { shared: this.fs.shared });
+  async readEntries(directory: ObjectId, names: readonly Buffer[], link?: ArrayLink): Promise<ReadEntry[]> {
+    return lookUp(this.object(directory), names, FIELDS, { shared: this.fs.shared, link });
   }
 
   async listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }> {
@@ -122,6 +131,10 @@ export class ContainerStore implements VfsStore {
       ? this.fs.beforeRemoval(array, removedAt, (tx) => array.read(range, into, { tx }))
       : array.read(range, into, { onHoles }));
     return { length: bytesRead, hasHoles };
+  }
+
+  readSmall(oids: readonly ObjectId[]): Promise<(Buffer | undefined)[]> {
+    return readSmallArrays(this.fs.container, oids, this.fs.snapshot);
   }
 
   async sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint> {
@@ -167,10 +180,6 @@ export class ContainerStore implements VfsStore {
       await ((await array.getSize({ tx })) === 0n ? array.punch({ idx: 0n, nr: 1n }, { tx }) : array.setSize(0n, { tx }));
     }, options);
   }
-}
-
-function fileContent({ size, maxEpoch, isWhole, isInFirstGroup }: ReturnType<ArrayObject['statOf']>): Content {
-  return { size, epoch: maxEpoch, modifiedEpoch: maxEpoch, storedBytes: isWhole ? size : undefined, isInFirstGroup };
 }
 
 function opened<T extends object>(known: LruMap<bigint, T>, oid: ObjectId, open: () => T): T {

@@ -1,5 +1,5 @@
 // What the Vfs needs of a container. `ContainerStore` implements it, and the simulation has a model of it.
-import type { ArrayObject, LeaseSession, ObjectState } from '@daos/client';
+import type { ArrayLink, ArrayObject, LeaseSession, ObjectState } from '@daos/client';
 import type { Epoch, ObjectId } from '@daos/common';
 
 import type { InodeChange, WholeEntry, Xattrs } from '../../entry.js';
@@ -33,6 +33,10 @@ export interface Content {
   readonly storedBytes: bigint | undefined;
   /** No redundancy group but that of the first chunk has ever been written. */
   readonly isInFirstGroup: boolean;
+}
+
+export function fileContent({ size, maxEpoch, isWhole, isInFirstGroup }: ReturnType<ArrayObject['statOf']>): Content {
+  return { size, epoch: maxEpoch, modifiedEpoch: maxEpoch, storedBytes: isWhole ? size : undefined, isInFirstGroup };
 }
 
 export type { Extent };
@@ -123,7 +127,8 @@ export interface VfsStore {
   /** True when the container cannot be opened again: it was destroyed, or access was revoked. Never rejects. */
   isRevoked(): Promise<boolean>;
 
-  readEntries(directory: ObjectId, names: readonly Buffer[]): Promise<ReadEntry[]>;
+  /** With `link`, the entries of small files may have `small`. */
+  readEntries(directory: ObjectId, names: readonly Buffer[], link?: ArrayLink): Promise<ReadEntry[]>;
   listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }>;
   readXattrs(entry: EntryName): Promise<Xattrs>;
   /** Decodes what `leases.acquire` has returned. */
@@ -134,6 +139,8 @@ export interface VfsStore {
 
   /** With `removedAt`: of the file as it was before that epoch. DER_EP_OLD when that is gone, or the file was written since. */
   read(inode: Inode, into: Uint8Array, offset: bigint, removedAt?: Epoch): Promise<{ readonly length: number; readonly hasHoles: boolean }>;
+  /** Whole files, with one request per target. Undefined for one that needs `read`. */
+  readSmall?(oids: readonly ObjectId[]): Promise<(Buffer | undefined)[]>;
   sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint>;
 
   /**

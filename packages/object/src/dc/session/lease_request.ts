@@ -1,7 +1,8 @@
-import { NO_BOUND, decodeBound } from '../../bound.js';
+import { FIRST_BOUND, NO_BOUND, decodeBound } from '../../bound.js';
 import { LeaseLevel, type ShardAcquired, type ShardState } from '../../rpc.js';
 import type { LeasePlace, ObjectLease, ObjectState } from './lease_session.js';
 import type { SessionLink } from './link.js';
+import type { LinkedGrant } from './linked_grants.js';
 
 /** The replies of all targets for one lease. */
 export class LeaseRequest {
@@ -18,6 +19,7 @@ export class LeaseRequest {
     readonly lease: ObjectLease,
     /** The lowest level that a target has granted or recalled to. */
     public level: LeaseLevel,
+    private readonly grant?: LinkedGrant,
   ) {}
 
   get groups(): ObjectState['groups'] | undefined {
@@ -44,6 +46,14 @@ export class LeaseRequest {
     return this.level > LeaseLevel.NONE
       ? places
       : [...new Map(places.filter(({ isWhole }) => isWhole).map((one) => [one.group, one])).values()];
+  }
+
+  /** True if the place has replied already, by a grant. Only an array that ends in its first chunk gets one. */
+  takeGrant({ target, shard }: LeasePlace, link: SessionLink | undefined): boolean {
+    if (this.grant?.target !== target || this.grant.shard !== shard || !link || link.isFailing) return false;
+    this.links.push(link);
+    this.storedBound ??= FIRST_BOUND;
+    return true;
   }
 
   answered({ group, isWhole, hasBound }: LeasePlace, link: SessionLink | undefined, reply: ShardAcquired | undefined): void {

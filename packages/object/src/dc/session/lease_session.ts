@@ -15,6 +15,7 @@ import {
 } from '../../rpc.js';
 import { LeaseRequest } from './lease_request.js';
 import { SessionLink, type LinkOwner, type Recall } from './link.js';
+import { LinkedGrants, type LinkedGrant } from './linked_grants.js';
 import { SpaceGrants } from './space_grants.js';
 
 /** Leases are renewed without a gap for this long after their last use, which outlasts what a kernel caches of them. */
@@ -111,6 +112,7 @@ export class LeaseSession {
   private readonly links = new Map<number, SessionLink>();
   private readonly leases = new Map<bigint | string, ObjectLease>();
   private readonly owner: LinkOwner;
+  private readonly linkedGrants: LinkedGrants[] = [];
   private ticks = 0;
   private usedMs = -Infinity;
   private withheldUntilMs = -Infinity;
@@ -197,6 +199,7 @@ export class LeaseSession {
 
   /** Sends nothing: a later recall of the key is completed at once. */
   forget(lease: ObjectLease): void {
+    for (const grants of this.linkedGrants) grants.end(lease.name);
     lease.level = LeaseLevel.NONE;
     for (const limit of lease.limits) limit.level = LeaseLevel.NONE;
     if (this.leases.get(lease.name) === lease) this.leases.delete(lease.name);
@@ -266,11 +269,34 @@ export class LeaseSession {
    * a higher bound take a second round. With level `NONE` it only reads the states. It never rejects: a lease that could not be had
    * stays as it was. `insists`: see `ObjFlag.INSISTS`.
    */
-  async acquire(leases: readonly ObjectLease[], level: LeaseLevel, insists = false): Promise<(ObjectState | undefined)[]> {
-    this.followMap();
-    if (!this.isSupported || this.isClosed) return leases.map(() => undefined);
-    const { mapVersion } = this;
+  acquire(leases: readonly ObjectLease[], level: LeaseLevel, insists = false): Promise<(ObjectState | undefined)[]> {
     const requests = leases.map((lease) => new LeaseRequest(lease, level));
+    return this.request(requests, level, insists);
+  }
+
+  /** Runs linked fetches that ask for leases. Their grants can be adopted until `use` has ended. */
+  async withGrants<T>(use: (grants: LinkedGrants) => Promise<T>): Promise<T> {
+    this.followMap();
+    const { losses, linkedGrants } = this;
+    const grants: LinkedGrants = new LinkedGrants(this.links, () => this.hasLostSince(losses) || !linkedGrants.includes(grants));
+    linkedGrants.push(grants);
+    try {
+      return await use(grants);
+    } finally {
+      linkedGrants.splice(linkedGrants.indexOf(grants), 1);
+    }
+  }
+
+  /** Makes a shared lease of a grant that still stands. Only the other shards of its group are asked. It never rejects. */
+  async adopt(lease: ObjectLease, grant: LinkedGrant, grants: LinkedGrants): Promise<void> {
+    assert(lease.name === nameOf(grant.oid, undefined), 'a grant is adopted by the lease of its array');
+    if (grants.stands(grant)) await this.request([new LeaseRequest(lease, LeaseLevel.SHARED, grant)], LeaseLevel.SHARED, false);
+  }
+
+  private async request(requests: readonly LeaseRequest[], level: LeaseLevel, insists: boolean): Promise<(ObjectState | undefined)[]> {
+    this.followMap();
+    if (!this.isSupported || this.isClosed) return requests.map(() => undefined);
+    const { mapVersion } = this;
     for (const request of requests) request.lease.limits.push(request);
     for (let round = this.nextRound(requests); round.size > 0; round = this.nextRound(requests)) {
       await Promise.all([...round].map(([target, items]) => this.acquireAt(target, items, level, insists)));
@@ -353,8 +379,9 @@ export class LeaseSession {
   private async acquireAt(target: number, items: readonly Item[], level: LeaseLevel, insists: boolean): Promise<void> {
     const link = level === LeaseLevel.NONE ? undefined : this.linkTo(target);
     if (link && (link.ownLo !== this.ownLo || link.trustedForMs(this.clock.monotonicMs(), this.clock.wallMs()) <= 0)) await link.renew();
-    for (let from = 0; from < items.length; from += BATCH_ITEMS_MAX) {
-      const batch = items.slice(from, from + BATCH_ITEMS_MAX);
+    const unanswered = items.filter(({ request, place }) => !request.takeGrant(place, link));
+    for (let from = 0; from < unanswered.length; from += BATCH_ITEMS_MAX) {
+      const batch = unanswered.slice(from, from + BATCH_ITEMS_MAX);
       const objects = batch.map(({ request: { lease }, place }) => ({ oid: lease.oid, dkey: lease.dkey, shard: place.shard }));
       const replies = this.links.get(target)?.isFailing
         ? []
@@ -382,6 +409,7 @@ export class LeaseSession {
   }
 
   private recalled({ oid, dkey, level }: Recall): Promise<void> | undefined {
+    for (const grants of this.linkedGrants) grants.end(nameOf(oid, dkey));
     const lease = this.leases.get(nameOf(oid, dkey));
     if (!lease) return undefined;
     [lease.refusedLevel, lease.refusedUntilMs] = [level as LeaseLevel, this.clock.monotonicMs() + CONTENDED_MS];

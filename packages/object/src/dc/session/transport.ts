@@ -69,7 +69,7 @@ class CartTransport implements SessionTransport {
       const shards = obj.placesOf(group).filter(({ shard, rank }) => shard >= 0 && rank >= 0);
       if (!shards.some(isReadable)) return [];
       for (const place of shards) {
-        const target = place.rank * TARGETS_PER_RANK_MAX + place.target;
+        const target = sessionTargetOf(place);
         places.push({
           target,
           shard: place.shard,
@@ -143,6 +143,11 @@ function hasBound(obj: DcObject, group: number, place: ShardPlace): boolean {
   if (!obj.isBounded || group !== obj.groupOf(BOUND_DKEY) || !isReadable(place)) return false;
   const { erasure } = obj;
   return !erasure || erasure.membersOf(BOUND_DKEY, [0, ...erasure.parityCells]).includes(erasure.memberAt(place));
+}
+
+/** The number by which a session knows a target. */
+export function sessionTargetOf({ rank, target }: ShardPlace): number {
+  return rank * TARGETS_PER_RANK_MAX + target;
 }
 
 function placeOf(id: number): { readonly rank: number; readonly target: number } {

@@ -25,7 +25,9 @@ export interface Item {
 
 export interface ItemsCall<Req, Rep, T> {
   readonly rpc: RpcDef<Req, ObjItemsOut<Rep>>;
-  readonly make: (head: ObjHead, items: ObjItem[]) => Req;
+  /** That of `rpc`; by default `BOUNDS`. */
+  readonly level?: FeatureLevel;
+  readonly make: (head: ObjHead, items: ObjItem[], place: ShardPlace) => Req;
   /** It runs under the pool map by which `place` has served the item. */
   readonly decode: (obj: DcObject, reply: Rep, data: Uint8Array, place: ShardPlace) => T;
   readonly options: ObjOptions;
@@ -48,14 +50,15 @@ export async function readItems<Req, Rep, T>(items: readonly Item[], call: Items
   const results: (T | undefined)[] = items.map(() => undefined);
   const pool = items[0]?.obj.cont.pool;
   const { tx } = call.options;
-  if (!pool || tx?.isReadOnly === false || !featuresOf(pool).has(FeatureLevel.BOUNDS)) return results;
+  const { level = FeatureLevel.BOUNDS } = call;
+  if (!pool || tx?.isReadOnly === false || !featuresOf(pool).has(level)) return results;
   const { version } = pool.map;
   const batches = batchesOf(items, tx ? 1 : SMALL_ITEMS_MAX);
   await forEachBounded(batches.length, async (i) => {
     try {
       await readBatch(batches[i] as Batch, version, call, results);
     } catch (error) {
-      if (featuresOf(pool).noteFailure(FeatureLevel.BOUNDS, error)) return;
+      if (featuresOf(pool).noteFailure(level, error)) return;
       if (!Retry.isDamaged(error) && !isDaosError(error, 'OVERFLOW', 'NONEXIST', 'RF', 'NO_PERM')) throw error;
     }
   });
@@ -115,7 +118,7 @@ async function readBatch<Req, Rep, T>(
   let lastShard: number | undefined;
   const make = (head: ObjHead): Req => {
     lastShard = head.shard;
-    return call.make(head, items);
+    return call.make(head, items, place);
   };
   const { rpc, options } = call;
   const { output, data } = await callReading({ obj, group, write: false, route, rpc, flags: 0, apiFlags: 0, make, options }, () => []);

@@ -1,8 +1,18 @@
+import type { RpcDef } from '@daos/cart';
 import { IodType, ObjectType, objectIdClass, objectIdEquals, objectIdType, type Epoch, type Iod, type ObjectId } from '@daos/common';
+import { FeatureLevel } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
 
-import { OBJ_FETCH_LINKED, type ObjArrayState, type ObjLinked } from '../../rpc/small.js';
+import {
+  OBJ_FETCH_LEASED,
+  OBJ_FETCH_LINKED,
+  SMALL_BYTES_MAX,
+  type ObjArrayState,
+  type ObjItemsOut,
+  type ObjLinked,
+  type ObjLinkedIn,
+} from '../../rpc/small.js';
 import { oidAt, soleGroupOf, type SoleGroup } from '../../sole_group.js';
 import { forEachBounded } from '../bounded.js';
 import { dcObjFetch } from '../fetch.js';
@@ -10,10 +20,14 @@ import { computeGroup } from '../layout.js';
 import { DcObject } from '../object.js';
 import { isReadable } from '../replicas.js';
 import type { ObjOptions } from '../retry.js';
+import type { LinkedGrant, LinkedGrants } from '../session/linked_grants.js';
+import { sessionTargetOf } from '../session/transport.js';
 import type { ObjFetched } from '../shard_fetch.js';
 import { checkFetch } from '../validate.js';
 import { wireIods } from '../wire_iod.js';
 import { readItems, valuesOf, type Item } from './items.js';
+
+const NO_BYTES = Buffer.alloc(0);
 
 /** How values lead to a byte array, and what is wanted of it. */
 export interface ArrayLink {
@@ -23,6 +37,8 @@ export interface ArrayLink {
   readonly contentBytesMax: number;
   /** Asks for `isOnlyAkey`. */
   readonly findsOtherAkeys?: boolean;
+  /** Asks for shared leases on the arrays. Content then comes only with a lease. */
+  readonly grants?: LinkedGrants | undefined;
 }
 
 /** A byte array that ends in its first chunk. */
@@ -33,6 +49,7 @@ export interface SmallArray {
   readonly isWhole: boolean;
   /** Undefined when it is too large, or has holes. */
   readonly content: Buffer | undefined;
+  readonly grant?: LinkedGrant | undefined;
 }
 
 export interface LinkedValues {
@@ -42,6 +59,8 @@ export interface LinkedValues {
   /** Undefined when the caller has to ask the array itself. */
   readonly array: SmallArray | undefined;
 }
+
+type Link = ArrayLink & { readonly arrayAkey: Uint8Array };
 
 interface Found extends LinkedValues {
   /** A target of the array has described it, if only as large. */
@@ -56,41 +75,60 @@ export async function dcObjFetchLinked(
   obj: DcObject,
   dkeys: readonly Uint8Array[],
   iods: readonly Iod[],
-  link: ArrayLink & { readonly arrayAkey: Uint8Array },
+  link: Link,
   options: ObjOptions = {},
 ): Promise<LinkedValues[]> {
-  const { idOffset, arrayAkey, contentBytesMax, findsOtherAkeys = false } = link;
   for (const dkey of dkeys) checkFetch(obj, dkey, iods, [], 0);
-  const read = (wanted: readonly Item[], asked: readonly Iod[]): Promise<(Found | undefined)[]> =>
-    readItems(wanted, {
-      rpc: OBJ_FETCH_LINKED,
-      make: (head, items) => ({ head, items, iods: wireIods(asked, undefined), idOffset, arrayAkey, contentBytesMax, findsOtherAkeys }),
-      decode: (holder, reply, data, place) => decode(holder, asked, link, reply, data, place),
-      options,
-    });
   const entries = dkeys.map((dkey) => ({ obj, dkey }));
-  const found = await read(entries, iods);
-  const skipped = [...found.keys()].filter((index) => !found[index]);
-  await forEachBounded(skipped.length, async (i) => {
-    const index = skipped[i] as number;
-    const values = await dcObjFetch(obj, dkeys[index] as Uint8Array, iods, [], options);
-    found[index] = { values, isOnlyAkey: false, array: undefined, isDescribed: false };
-  });
+  const found = await readLinked(entries, iods, link, options);
+  if (found.includes(undefined)) {
+    await forEachBounded(found.length, async (i) => {
+      if (found[i]) return;
+      const values = await dcObjFetch(obj, dkeys[i] as Uint8Array, iods, [], options);
+      found[i] = { values, isOnlyAkey: false, array: undefined, isDescribed: false };
+    });
+  }
   const all = found as Found[];
+  if (link.contentBytesMax === 0) return all;
   const apart = all.flatMap(({ values, isDescribed }, index) => {
-    const oid = contentBytesMax === 0 || isDescribed ? undefined : linkedId(obj.cont, values, idOffset);
+    const oid = isDescribed ? undefined : linkedId(obj.cont, values, link.idOffset);
     return oid ? [{ obj: new DcObject(obj.cont, oid, false), index }] : [];
   });
-  const arrays = await read(apart, []);
+  const arrays = apart.length === 0 ? [] : await readLinked(apart, [], link, options);
   for (const [i, { index }] of apart.entries()) all[index] = { ...(all[index] as Found), array: arrays[i]?.array };
   return all;
+}
+
+/** The content of small byte arrays, with one request per target. Undefined for one that has to be read on its own. */
+export async function dcObjFetchSmall(
+  arrays: readonly DcObject[],
+  arrayAkey: Uint8Array,
+  options: ObjOptions,
+): Promise<(Buffer | undefined)[]> {
+  const items = arrays.map((obj) => ({ obj }));
+  const found = await readLinked(items, [], { arrayAkey, idOffset: 0, contentBytesMax: SMALL_BYTES_MAX }, options);
+  return found.map((one) => one?.array?.content);
+}
+
+function readLinked(wanted: readonly Item[], iods: readonly Iod[], link: Link, options: ObjOptions): Promise<(Found | undefined)[]> {
+  const { idOffset, arrayAkey, contentBytesMax, findsOtherAkeys = false, grants } = link;
+  return readItems<ObjLinkedIn, ObjLinked, Found>(wanted, {
+    rpc: (grants ? OBJ_FETCH_LEASED : OBJ_FETCH_LINKED) as RpcDef<ObjLinkedIn, ObjItemsOut<ObjLinked>>,
+    level: grants ? FeatureLevel.UNDO : FeatureLevel.BOUNDS,
+    make(head, items, place) {
+      const instance = grants?.instanceAt(sessionTargetOf(place));
+      return { head, items, iods: wireIods(iods, undefined), idOffset, arrayAkey, contentBytesMax, findsOtherAkeys, instance };
+    },
+    decode: (holder, reply, data, place) => decode(holder, iods, link, reply, data, place),
+    options,
+  });
 }
 
 function decode(
   obj: DcObject,
   iods: readonly Iod[],
-  { idOffset, arrayAkey: akey }: ArrayLink & { readonly arrayAkey: Uint8Array },
-  { values: found, isOnlyAkey, array: state }: ObjLinked,
+  { idOffset, arrayAkey: akey }: Link,
+  { values: found, isOnlyAkey, array: state, isLeased }: ObjLinked,
   data: Uint8Array,
   place: ShardPlace,
 ): Found {
@@ -98,7 +136,8 @@ function decode(
   const values = state?.content ? valuesOf(obj, [...iods, contentIod], [...found, state.content], data) : valuesOf(obj, iods, found, data);
   const content = state?.content && values.pop();
   const isDescribed = state !== undefined && (iods.length === 0 || speaksFor(obj.cont, linkedId(obj.cont, values, idOffset), state, place));
-  return { values, isOnlyAkey, array: isDescribed ? smallArrayOf(state, content) : undefined, isDescribed };
+  const grant = isLeased && state?.shard !== undefined ? { oid: state.oid, target: sessionTargetOf(place), shard: state.shard } : undefined;
+  return { values, isOnlyAkey, array: isDescribed ? smallArrayOf(state, content, grant) : undefined, isDescribed };
 }
 
 function linkedId(cont: DcCont, [first]: readonly ObjFetched[], idOffset: number): ObjectId | undefined {
@@ -115,11 +154,15 @@ function speaksFor(cont: DcCont, oid: ObjectId | undefined, state: ObjArrayState
   return own.some(({ shard }) => shards.includes(shard) && shard === (state.shard ?? shard));
 }
 
-function smallArrayOf({ size, lastExtentStart, maxEpoch }: ObjArrayState, fetched: ObjFetched | undefined): SmallArray | undefined {
+function smallArrayOf(
+  { size, lastExtentStart, maxEpoch }: ObjArrayState,
+  fetched: ObjFetched | undefined,
+  grant: LinkedGrant | undefined,
+): SmallArray | undefined {
   if (size === undefined) return undefined;
-  const { present: [first] = [], data = Buffer.alloc(0) } = fetched ?? {};
+  const { present: [first] = [], data = NO_BYTES } = fetched ?? {};
   // The extra byte shows whether the array has grown between the two reads.
   const isComplete = size === 0n || (first?.idx === 0n && first.nr === size);
   const content = isComplete ? Buffer.from(data.buffer, data.byteOffset, Number(size)) : undefined;
-  return { size, maxEpoch, isWhole: lastExtentStart === 0n, content };
+  return { size, maxEpoch, isWhole: lastExtentStart === 0n, content, grant };
 }

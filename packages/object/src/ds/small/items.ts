@@ -21,7 +21,8 @@ export type ItemsRequest = RpcRequest<{ readonly head: ObjHead; readonly items: 
 export class ItemReader {
   readonly data: Uint8Array[] = [];
   bytes = 0;
-  head: ObjHead;
+  /** A copy of its own, which changes between its reads. */
+  readonly head: { -readonly [Field in keyof ObjHead]: ObjHead[Field] };
   private hlc: Epoch;
   private readonly fetches: RpcReply<ObjFetchOut>[] = [];
 
@@ -53,7 +54,7 @@ export class ItemReader {
   /** The first read of a transaction chooses the epoch of all others. */
   keepEpoch(epoch: Epoch): void {
     if (this.head.dtiHlc === 0n || this.head.epoch !== 0n) return;
-    this.head = { ...this.head, epoch };
+    this.head.epoch = epoch;
     // Until this reply, the transaction's start is by the client's clock, which tells nothing about this epoch.
     this.hlc = this.head.dtiHlc;
   }
@@ -77,22 +78,30 @@ export async function serveItems<T>(
   const readers = asked.map((item) => new ItemReader(target, request, item));
   const onSent = (): void => readers.forEach((reader) => reader.release());
   const items: (T | undefined)[] = [];
+  const lengths: number[] = [];
+  const data: Uint8Array[] = [];
   for (let bytes = 0; items.length < readers.length && bytes < REPLY_BYTES_MAX;) {
-    const wave = readers.slice(items.length, items.length + READS_MAX);
-    for (const [i, outcome] of (await Promise.allSettled(wave.map(read))).entries()) {
-      bytes += (wave[i] as ItemReader).bytes;
-      // A transaction needs its epoch from a read that has succeeded.
-      if (outcome.status === 'rejected' && (head.dtiHlc !== 0n || !isSkipped(outcome.reason))) {
-        onSent();
-        throw outcome.reason;
+    const wave = readers.slice(items.length, items.length + READS_MAX).map(read);
+    if (wave.length > 1) await Promise.allSettled(wave);
+    for (const reading of wave) {
+      const reader = readers[items.length] as ItemReader;
+      let item: T | undefined;
+      try {
+        item = await reading;
+      } catch (error) {
+        // A transaction needs its epoch from a read that has succeeded.
+        if (head.dtiHlc !== 0n || !isSkipped(error)) {
+          onSent();
+          throw error;
+        }
       }
-      items.push(outcome.status === 'fulfilled' && bytes <= REPLY_BYTES_MAX ? outcome.value : undefined);
+      if ((bytes += reader.bytes) > REPLY_BYTES_MAX) item = undefined;
+      items.push(item);
+      lengths.push(item === undefined ? 0 : reader.bytes);
+      if (item !== undefined) data.push(...reader.data);
     }
   }
-  const sent = readers.map((reader, i) => (items[i] === undefined ? undefined : reader));
-  const { epoch } = (readers[0] as ItemReader).head;
-  const lengths = sent.map((reader) => reader?.bytes ?? 0);
-  return { output: { mapVersion, epoch, enqueueId: 0, lengths, items }, data: sent.flatMap((reader) => reader?.data ?? []), onSent };
+  return { output: { mapVersion, epoch: (readers[0] as ItemReader).head.epoch, enqueueId: 0, lengths, items }, data, onSent };
 }
 
 /** An error that concerns one item, and that an ordinary read either overcomes or reports. */
