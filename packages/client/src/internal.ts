@@ -15,3 +15,4 @@ export {
   settleRewrite,
 } from './container/history.js';
 export { withNamedOid } from './names.js';
+export { uuidOfCopy } from './pool.js';

@@ -1,6 +1,8 @@
-import { ContLayout, ContProp, DaosError, POOL_PROPERTIES, containerLayoutByName, type Uuid } from '@daos/common';
+import { ContLayout, ContProp, DaosError, POOL_PROPERTIES, containerLayoutByName, uuidGenerate, type Uuid } from '@daos/common';
+import { FeatureLevel } from '@daos/common/internal';
 import { dcContCreate, dcContDestroy, dcContFilter, dcContGlobal2Local, dcContList, dcContOpen, type DcCont } from '@daos/container/dc';
 import { ContFilterFunc, ContFilterKey, ContOpenFlag, type ContFilter } from '@daos/container/rpc';
+import { withMarkOf } from '@daos/object/dc';
 import { dcPoolLocal2Global, type DcPool } from '@daos/pool/dc';
 import { POOL_QUERY_HEALTH, rebuildDerivedState, type PoolQueryResult } from '@daos/pool/rpc';
 
@@ -238,4 +240,10 @@ function infoOf(found: PoolQueryResult): PoolInfo {
       meanBytes: tier.meanFreeBytes,
     })),
   };
+}
+
+/** A new UUID for a copy of a container that keeps its object IDs. Its files stay bounded if the pool supports that. */
+export function uuidOfCopy(pool: Pool, original: Uuid): Uuid {
+  const hasBounds = pool instanceof ClientPool && (pool.dc.featureLevel ?? 0) >= FeatureLevel.BOUNDS;
+  return hasBounds ? withMarkOf(original, uuidGenerate()) : uuidGenerate();
 }

@@ -42,7 +42,7 @@ const ROWS: Readonly<Record<FeatureLevel, FeatureLevelRow>> = {
   6: {
     version: '0.7.0',
     serves: 'holds of snapshots, undoing a rollback without free space',
-    enables: 'a recorded feature level',
+    enables: 'a recorded feature level, leases with lookups, bounded files in copies',
     shardLayout: 6,
   },
 };

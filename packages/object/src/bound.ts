@@ -28,10 +28,17 @@ const BOUND_FACTOR = 8n;
 /** The bits of an ID's low word that hold the mark. They spare those of inode numbers, and two by which recoveries advance the allocator. */
 const MARK_MASK = 0xffff_fcff_0000_0000n;
 const MARK_BIT = 1n << 63n;
+/** The mark derives from this many digits at the end of the container's UUID. */
+const MARK_DIGITS = 8;
 
 /** Makes the byte arrays with this allocated low word bounded, if it has room for the mark. */
 export function withBoundMark(container: Uuid, lo: bigint): bigint {
   return (lo & MARK_MASK) === 0n ? lo | markOf(container) : lo;
+}
+
+/** A UUID that has the mark of `original`, for a copy whose arrays are to stay bounded. Its first 12 bytes are those of `uuid`. */
+export function withMarkOf(original: Uuid, uuid: Uuid): Uuid {
+  return uuid.slice(0, -MARK_DIGITS) + original.slice(-MARK_DIGITS);
 }
 
 /** The number and size of its groups do not depend on the pool map. */
@@ -87,5 +94,5 @@ export function decodeBound(record: Uint8Array | undefined): bigint {
 
 /** It depends on the container, so that a copy by a program that knows no bounds is an ordinary array. */
 function markOf(container: Uuid): bigint {
-  return ((BigInt(parseInt(container.slice(-8), 16)) << 32n) & MARK_MASK) | MARK_BIT;
+  return ((BigInt(parseInt(container.slice(-MARK_DIGITS), 16)) << 32n) & MARK_MASK) | MARK_BIT;
 }

@@ -114,4 +114,12 @@ describe('small files on four targets', () => {
     await expectBatched('fs rm -r daos://tank/home/tree');
     expect((await dfsCheck(files.container)).leaked).toEqual([]);
   });
+
+  it('stay bounded in a clone of a restored container', async () => {
+    await daos('container clone --src /tank/restored --dst /tank/cloned');
+    await using clone = await dfsMount(await pool.contOpen('cloned'));
+    const directory = await clone.directory('/tree/d0');
+    expect((await costOf(() => directory.statEntry('f0'))).reads).toBeLessThanOrEqual(2);
+    expect((await clone.readFile('/tree/large')).equals(Buffer.alloc(3 << 20, 1))).toBe(true);
+  });
 });

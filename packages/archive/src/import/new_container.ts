@@ -1,4 +1,5 @@
 import type { Container, Pool, PropValues } from '@daos/client';
+import { uuidOfCopy } from '@daos/client/internal';
 import { CONTAINER_PROPERTIES, DaosError, isDaosError, uuidGenerate, type Epoch, type Uuid } from '@daos/common';
 import { ContextError, describeError } from '@daos/control';
 import { assert } from '@daos/gurt';
@@ -96,7 +97,7 @@ export class NewContainer implements Importer {
       throw new ContextError(`pool ${pool.label ?? pool.uuid} already has a container "${label}"; ${remedy}`, new DaosError('EXIST'));
     }
     const props = { ...record.props, ...options.props };
-    const uuid = (this.uuid = options.uuid ?? uuidGenerate());
+    const uuid = (this.uuid = options.uuid ?? (superblockOf(props) ? uuidOfCopy(pool, record.uuid) : uuidGenerate()));
     // Not abortable: the container could otherwise appear after `discard`.
     await pool.contCreate({
       uuid,

@@ -1,6 +1,7 @@
-import type { Container, Transaction, Tx, UpdateIod } from '@daos/client';
-import { isDaosError, objectIdClass, objectIdType, type ObjectId } from '@daos/common';
+import type { Container, DaosObject, Transaction, Tx, UpdateIod } from '@daos/client';
+import { isDaosError, objectIdClass, objectIdToKey, objectIdType, type ObjectId } from '@daos/common';
 import { markAlive } from '@daos/dfs/internal';
+import { LruMap } from '@daos/gurt';
 
 import { ByteBudget } from '../byte_budget.js';
 import type { FailureScope } from '../failure_scope.js';
@@ -15,6 +16,7 @@ const SMALL_BYTES = 64 * 1024;
 /** Both are well within the limits of a transaction on keys and on targets. */
 const BATCH_BYTES = 1024 * 1024;
 const BATCH_RECORDS = 128;
+const OPEN_OBJECTS_MAX = 256;
 const RECX_BYTES = 16;
 /** What the punch of an object counts as, which may involve all targets. */
 const OBJECT_PUNCH_BYTES = 16 * 1024;
@@ -23,6 +25,8 @@ const OBJECT_PUNCH_BYTES = 16 * 1024;
 export class ValueWriter {
   private readonly fitting = new Set<string>();
   private readonly budget = new ByteBudget(BYTES_IN_FLIGHT);
+  /** An open file remembers its bound, which each large write would otherwise read. */
+  private readonly objects = new LruMap<bigint, DaosObject>(OPEN_OBJECTS_MAX);
   private batch: (ValueRecord | PunchRecord)[] = [];
   private batchBytes = 0;
 
@@ -82,7 +86,9 @@ export class ValueWriter {
       record.kind === 'single'
         ? { akey, type: 'single', value }
         : { akey, type: 'array', recordSize: record.recordSize, recxs: record.recxs, value };
-    return this.container.objOpen(oid).update(tx, dkey, [iod], { signal: this.scope.signal });
+    const object = this.objects.get(objectIdToKey(oid)) ?? this.container.objOpen(oid);
+    if (!tx) this.objects.set(objectIdToKey(oid), object);
+    return object.update(tx, dkey, [iod], { signal: this.scope.signal });
   }
 
   /** An akey that has history keeps its kind, and releases before 0.7.0 take an empty array for a single value. */

@@ -1,4 +1,4 @@
-export { withBoundMark } from '../bound.js';
+export { withBoundMark, withMarkOf } from '../bound.js';
 export { TX_OPS_MAX } from '../rpc.js';
 export { dcObjRestoreBound } from './bound/restore.js';
 export { forEachBounded } from './bounded.js';
