@@ -9,7 +9,6 @@ import { until } from '@daos/gurt/testing';
 import type { ReclaimMode } from '@daos/pool/ds';
 import { DtxHandle, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
 import { vosChanges } from '@daos/vos/internal';
-import { jest } from '@jest/globals';
 
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
 import type { AggregatorTurns, ContHistory } from '../src/ds/aggregate/host.js';
@@ -39,13 +38,16 @@ describe('aggregation of a pool on one target', () => {
   let aggregator: PoolAggregator;
   let failure: DaosError | undefined;
   let encoding: StripeEncoding | undefined;
+  let nowMs: number;
 
   beforeEach(async () => {
+    nowMs = 0;
+    performance.now = () => nowMs;
     dir = mkdtempSync(join(tmpdir(), 'daos-agg-'));
     uuid = uuidGenerate();
     const pool = { dir: join(dir, 'shard'), uuid: uuidGenerate() };
     await vosPoolCreate({ ...pool, scmBytes: 4 << 20, nvmeBytes: 0 });
-    vos = await vosPoolOpen({ ...pool, checkpoint: { mode: 'timed', frequencySeconds: 1, thresholdPercent: 50 } });
+    vos = await vosPoolOpen({ ...pool, checkpoint: { mode: 'lazy', frequencySeconds: 1, thresholdPercent: 50 } });
     await vos.containerCreate(uuid);
     container = vos.containerOpen(uuid);
     now = 1000n;
@@ -78,6 +80,7 @@ describe('aggregation of a pool on one target', () => {
     );
   });
   afterEach(async () => {
+    Reflect.deleteProperty(performance, 'now');
     await aggregator.stop();
     await vos.close();
     rmSync(dir, { recursive: true, force: true });
@@ -178,37 +181,31 @@ describe('aggregation of a pool on one target', () => {
   });
 
   it('promises no space that an incomplete pass could not free, and does not back off while a writer waits', async () => {
-    let nowMs = performance.now();
-    const clock = jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
     const roundAfter = async (ms: number): Promise<void> => {
       nowMs += ms;
       now += 10n * GAP;
       await aggregator.round();
     };
-    try {
-      const open = new DtxHandle({ id: { uuid: uuidGenerate(), hlc: 5n }, epoch: 5n, modificationCount: 1 });
-      await container.update({ ...AT, dkey: Buffer.from('e'), epoch: 5n, iods: IODS, values: [Buffer.from('e')] }, open);
-      await write(10n, 'a');
-      await container.punch({ ...AT, epoch: 20n });
-      aggregator.snapshotDeleted(uuid);
-      for (const ms of [0, 1001, 2001, 4001]) await roundAfter(ms);
-      expect([questions.length, container.query().hae]).toEqual([4, 0n]);
-      await until(() => !vos.hastenRelease('nvme'));
-      expect(aggregator.reclaimFor('nvme')).toBe(false);
+    const open = new DtxHandle({ id: { uuid: uuidGenerate(), hlc: 5n }, epoch: 5n, modificationCount: 1 });
+    await container.update({ ...AT, dkey: Buffer.from('e'), epoch: 5n, iods: IODS, values: [Buffer.from('e')] }, open);
+    await write(10n, 'a');
+    await container.punch({ ...AT, epoch: 20n });
+    aggregator.snapshotDeleted(uuid);
+    for (const ms of [0, 1001, 2001, 4001]) await roundAfter(ms);
+    expect([questions.length, container.query().hae]).toEqual([4, 0n]);
+    await until(() => !vos.hastenRelease('nvme'));
+    expect(aggregator.reclaimFor('nvme')).toBe(false);
 
-      await write(now, 'b');
-      await container.punch({ ...AT, epoch: now + 1n });
-      await roundAfter(1001);
-      expect([questions.length, aggregator.reclaimFor('nvme')]).toEqual([4, true]);
-      await roundAfter(0);
-      expect(questions).toHaveLength(5);
-      await until(() => !vos.hastenRelease('nvme'));
-      expect(aggregator.reclaimFor('nvme')).toBe(false);
-      aggregator.snapshotDeleted(uuid);
-      expect(aggregator.reclaimFor('nvme')).toBe(true);
-    } finally {
-      clock.mockRestore();
-    }
+    await write(now, 'b');
+    await container.punch({ ...AT, epoch: now + 1n });
+    await roundAfter(1001);
+    expect([questions.length, aggregator.reclaimFor('nvme')]).toEqual([4, true]);
+    await roundAfter(0);
+    expect(questions).toHaveLength(5);
+    await until(() => !vos.hastenRelease('nvme'));
+    expect(aggregator.reclaimFor('nvme')).toBe(false);
+    aggregator.snapshotDeleted(uuid);
+    expect(aggregator.reclaimFor('nvme')).toBe(true);
   });
 
   it('merges what a deleted snapshot kept apart', async () => {
@@ -247,8 +244,6 @@ describe('aggregation of a pool on one target', () => {
     await vos.containerCreate(other);
     const small = vos.containerOpen(other);
     await overwriteManyKeys();
-    let nowMs = performance.now();
-    const clock = jest.spyOn(performance, 'now').mockImplementation(() => (nowMs += 0.1));
     ownTurns.yield = async () => {
       // Each slice takes a round, so the test holds for the fewest slices that their credits allow.
       nowMs += TURN_MS + AGGREGATOR_TIMING.roundMs;
@@ -261,7 +256,7 @@ describe('aggregation of a pool on one target', () => {
       return true;
     };
     encoding = { due: () => [], encode, leave: () => undefined };
-    await aggregator.round().finally(() => clock.mockRestore());
+    await aggregator.round();
     expect([haeOfLong, small.query().hae, container.query().hae]).toEqual([[0n], now - GAP, end === 'goes on' ? now - GAP : 0n]);
   });
 
@@ -350,6 +345,13 @@ describe('aggregation of a pool on one target', () => {
   });
 
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;
+  /** Removed rows leave the index with a checkpoint, and the aggregator notices that in its next round. */
+  async function settledFreeShare(): Promise<number> {
+    await vos.settled();
+    await (vos as unknown as { store: { umem: { absorb(): Promise<void> } } }).store.umem.absorb();
+    nowMs += AGGREGATOR_TIMING.pressureRoundMs;
+    return freeShare();
+  }
   /** Overwrites one value until no more than a share of the space is free. Returns the next epoch. */
   async function fill(share: number, from: Epoch, shard = 0): Promise<Epoch> {
     const big = { ...IODS[0], akey: Buffer.from('a'), type: IodType.SINGLE, size: 3000, recxs: [] };
@@ -370,22 +372,20 @@ describe('aggregation of a pool on one target', () => {
     now = (await fill(0.15, 1n)) + GAP;
     await aggregator.round();
     expect(questions).toEqual([uuid]);
-    // what was removed goes from the index with the next checkpoint
-    await until(() => freeShare() > 0.8);
+    expect(await settledFreeShare()).toBeGreaterThan(0.8);
   });
 
   it('makes up for what it was kept from while space was short, also when there is some again', async () => {
     reclaim = 'lazy';
     isIdle = false;
-    now = (await fill(0.15, await fill(0.6, 1n), 1)) + GAP;
+    // Space stays short until 0.6 is free, and a checkpoint moves the figure by a few pages.
+    now = (await fill(0.15, await fill(0.57, 1n), 1)) + GAP;
     const hold = await aggregator.hold();
     await aggregator.round();
     expect(questions).toEqual([]);
     // as a rebuild that found no room gives back what it has copied
     await container.discard({ lo: 0n, hi: now }, { ...AT.oid, shard: 1 });
-    await until(() => freeShare() > 0.3);
-    // a look at the space is good for 100 ms
-    await new Promise((resolve) => setTimeout(resolve, 200));
+    expect(await settledFreeShare()).toBeGreaterThan(0.5);
     hold.end();
     await aggregator.round();
     expect(questions).toEqual([uuid]);
@@ -406,11 +406,12 @@ describe('aggregation of a pool on one target', () => {
     }
     now = (await fill(0.15, epoch)) + GAP;
     await aggregator.round();
-    await until(() => freeShare() > 0.3);
+    expect(await settledFreeShare()).toBeGreaterThan(0.3);
     expect(freeShare()).toBeLessThan(0.6);
     await aggregator.round();
     questions.length = 0;
     now = (await fill(freeShare() - 0.05, now + 1n)) + 2n * GAP;
+    await settledFreeShare();
     await aggregator.round();
     expect(questions).toEqual([]);
   });
@@ -494,24 +495,18 @@ describe('aggregation of a pool on one target', () => {
     await container.update({ ...AT, dkey: Buffer.from('e'), epoch: 12n, iods: IODS, values: [Buffer.from('e')] }, handle);
     aggregator.snapshotDeleted(uuid);
     questions = [];
-    let nowMs = performance.now();
-    const clock = jest.spyOn(performance, 'now').mockImplementation(() => nowMs);
-    try {
-      const asked: number[] = [];
-      // after a second, and then after two
-      for (const ms of [0, 999, 2, 1999, 2]) {
-        nowMs += ms;
-        await aggregator.round();
-        asked.push(questions.length);
-      }
-      expect(asked).toEqual([1, 1, 2, 2, 3]);
-      await container.dtxAbort(id, 12n);
-      nowMs += 4001;
+    const asked: number[] = [];
+    // after a second, and then after two
+    for (const ms of [0, 999, 2, 1999, 2]) {
+      nowMs += ms;
       await aggregator.round();
-      expect([await read(25n), await read(45n)]).toEqual(['', 'd']);
-    } finally {
-      clock.mockRestore();
+      asked.push(questions.length);
     }
+    expect(asked).toEqual([1, 1, 2, 2, 3]);
+    await container.dtxAbort(id, 12n);
+    nowMs += 4001;
+    await aggregator.round();
+    expect([await read(25n), await read(45n)]).toEqual(['', 'd']);
   });
 
   it('rests when the leader does not know the container any more', async () => {
@@ -534,12 +529,12 @@ describe('aggregation of a pool on one target', () => {
         now: () => now,
         isDeparting: () => false,
         cellRecords: () => Promise.resolve(4096),
-        history: () => new Promise(() => undefined),
+        history: (of) => new Promise(() => void questions.push(of)),
       },
       { ...AGGREGATOR_TIMING, gap: GAP },
     );
     deaf.start();
-    await new Promise((resolve) => setTimeout(resolve, 5));
+    await until(() => questions.length > 0);
     await deaf.stop();
     container.close();
     await vos.containerDestroy(uuid);

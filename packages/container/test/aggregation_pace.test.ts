@@ -27,14 +27,17 @@ describe('lazy aggregation', () => {
   let aggregator: PoolAggregator;
 
   beforeEach(async () => {
+    now = 1000n;
+    performance.now = () => Number(now) * 100;
     dir = mkdtempSync(join(tmpdir(), 'daos-agg-'));
     const pool = { dir: join(dir, 'shard'), uuid: uuidGenerate() };
     await vosPoolCreate({ ...pool, scmBytes: 16 * MIB, nvmeBytes: 1024 * MIB });
     vos = await vosPoolOpen(pool);
     await vos.containerCreate(uuid);
-    [now, questions, sleeps] = [1000n, [], []];
+    [questions, sleeps] = [[], []];
   });
   afterEach(async () => {
+    Reflect.deleteProperty(performance, 'now');
     await aggregator.stop();
     await vos.close();
     rmSync(dir, { recursive: true, force: true });

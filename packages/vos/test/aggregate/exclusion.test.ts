@@ -1,4 +1,5 @@
 import { EPOCH_MAX, uuidGenerate } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import { DtxHandle } from '../../src/dtx/handle.js';
 import { AggregateFlag } from '../../src/index.js';
@@ -76,8 +77,9 @@ describe('aggregation and discard', () => {
     const before = lateVersions();
     let discard: Promise<unknown> = Promise.resolve();
     const startDiscard = async () => {
-      discard = rig.discard(150, EPOCH_MAX, unitOid(1));
-      await Promise.race([discard, new Promise((resolve) => setTimeout(resolve, 100))]);
+      let slices = 0;
+      discard = rig.container.discard({ lo: 150n, hi: EPOCH_MAX }, unitOid(1), { now: () => 0, yield: () => void slices++ });
+      await until(() => slices >= 20);
       expect(lateVersions()).toEqual(before);
     };
     // a scan holds the object across its pauses
