@@ -151,6 +151,22 @@ describe('copying a tree', () => {
     expect(there.size).toBe(describeTree(join(dir, 'src')).length - told.length);
   });
 
+  it('keeps the names of a file that it fails to overwrite, and leaves no part of the copy in it', async () => {
+    writeFileSync(join(dir, 'src'), Buffer.alloc(5 * 1024 * 1024, 'new'));
+    writeFileSync(join(dir, 'out'), 'old');
+    linkSync(join(dir, 'out'), join(dir, 'link'));
+    let writes = 0;
+    const full = failingFolder(
+      LocalFolder.at(dir),
+      () => () => undefined,
+      () => ++writes > 1,
+    );
+    const copier = new Copier(options());
+    await copyDir(copier, full);
+    expect(copier.stats.failed).toBe(1);
+    expect(lstatSync(join(dir, 'link'))).toMatchObject({ nlink: 2, size: 0 });
+  });
+
   it('stops when the system is gone, because each file would wait for it', async () => {
     makeTree(dir);
     let stored = 0;
@@ -374,6 +390,7 @@ function failingFolder(inner: TreeFolder, begin: () => () => unknown, isFull: ()
   const file = (target: TargetFile): TargetFile => ({
     write: (data, offset) => watch(() => target.write(data, offset)),
     complete: (size) => target.complete(size),
+    discard: () => target.discard(),
     close: () => target.close(),
   });
   const watched: Partial<TreeFolder> = {

@@ -101,6 +101,7 @@ async function main(): Promise<void> {
   if (obstacle !== undefined) throw new Error(`cannot run here: ${obstacle}`);
   mkdirSync(options.dir, { recursive: true });
   setMaxListeners(0);
+  setMaxListeners(0, interruption.signal);
   for (const name of ['SIGINT', 'SIGTERM', 'SIGHUP']) process.on(name, () => interruption.abort());
   for (const output of [process.stdout, process.stderr]) output.on('error', () => interruption.abort());
   process.on('uncaughtException', (error) => giveUp(inspect(error)));

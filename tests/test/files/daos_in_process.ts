@@ -14,10 +14,17 @@ export interface Outcome {
 }
 
 /** Runs a `daos` command in this process, which saves the start of Node.js for each one. Words and output are byte text. */
-export async function runDaos(temp: TempSystem, words: readonly string[], { umask = 0o022, input = '' } = {}): Promise<Outcome> {
+export async function runDaos(
+  temp: TempSystem,
+  words: readonly string[],
+  { umask = 0o022, input = '' as string | AsyncIterable<Buffer> } = {},
+): Promise<Outcome> {
   const text = { out: '', err: '' };
   useDaos(() => daosInit({ agentDir: temp.system.agentDir }));
-  useByteStreams({ input: Readable.from([Buffer.from(input)]), write: async (data) => void (text.out += decodeByteText(data)) });
+  useByteStreams({
+    input: typeof input === 'string' ? Readable.from([Buffer.from(input)]) : input,
+    write: async (data) => void (text.out += decodeByteText(data)),
+  });
   const before = process.umask(umask);
   try {
     const streams = { stdout: { write: (part: string) => (text.out += part) }, stderr: { write: (part: string) => (text.err += part) } };

@@ -106,7 +106,7 @@ async function readPiece(file: DfsFile, offset: number): Promise<Buffer> {
   return into.subarray(0, await file.readOn(into, offset));
 }
 
-/** Stores standard input as a file. One that ends half-way leaves no file. Returns its bytes. */
+/** Stores standard input as a file. A failure leaves no part of it. Returns its bytes. */
 async function readIn(context: VerbContext, files: Dfs, place: Place): Promise<number> {
   const path = await followPath(files, place.path).catch(failPlace(place.text));
   const existing = await entryAt(files, path).catch(orMissing);
@@ -115,18 +115,22 @@ async function readIn(context: VerbContext, files: Dfs, place: Place): Promise<n
   if (existing) refuseSameFile(0, files, place, existing);
   const advice = { ENOENT: 'the parent directory is missing; "daos filesystem mkdir -p" creates it' };
   const options = { create: true, truncate: true, access: 'w', umask: currentUmask() } as const;
+  const input = pieces(streams.input, context.signal);
+  // An existing file keeps its content until there is something to replace it with.
+  const first = existing && (await input.next().catch(failPlace(place.text)));
+  context.signal.throwIfAborted();
   const file = await files.open(encodeByteText(path), options).catch(failPlace(place.text, advice));
+  const target = new SparseFile(file, HOLE_BYTES, existing ? undefined : () => files.remove(encodeByteText(path)));
   let offset = 0;
   try {
-    const target = new SparseFile(file, HOLE_BYTES);
-    for await (const piece of pieces(streams.input, context.signal)) {
-      await target.write(piece, offset);
-      offset += piece.length;
+    for (let piece = first ?? (await input.next()); !piece.done; piece = await input.next()) {
+      await target.write(piece.value, offset);
+      offset += piece.value.length;
     }
     context.signal.throwIfAborted();
     await target.complete(offset);
   } catch (error) {
-    await files.remove(encodeByteText(path)).catch(() => undefined);
+    await target.discard().catch(() => undefined);
     return failPlace(place.text)(error);
   } finally {
     await file.close();

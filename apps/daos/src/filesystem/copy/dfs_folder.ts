@@ -149,7 +149,7 @@ export class DfsFolder implements TreeFolder {
       await file.write(data, 0);
       await file.complete(data.length);
     } catch (error) {
-      await this.remove(name);
+      await file.discard().catch(() => undefined);
       throw error;
     } finally {
       await file.close();
@@ -158,7 +158,7 @@ export class DfsFolder implements TreeFolder {
 
   async createFile(name: Buffer, mode: number, policy: ModePolicy): Promise<TargetFile> {
     const made = await this.folder.createFile(name, { access: 'w', ...creationMode(mode, policy) });
-    if (made) return new SparseFile(made, HOLE_BYTES);
+    if (made) return new SparseFile(made, HOLE_BYTES, () => this.remove(name));
     const file = await this.folder.openFile(name, { access: 'w', truncate: true });
     // An existing file has its old mode, which may grant more than the source does.
     if (policy === 'exact') await setExactMode(file, mode);

@@ -71,18 +71,16 @@ export class FileCopier {
     const target = await attempt('Failed to create', targetPath, () => to.createFile(name, mode, policy));
     const run = new PieceRun(step, target, targetPath);
     try {
-      try {
-        // Files of the kernel have contents and no size.
-        await this.copyPieces(run, size === 0 ? Number.POSITIVE_INFINITY : size);
-        await attempt('File write failed:', targetPath, () => target.complete(Math.min(run.end, size || run.end)));
-      } finally {
-        await target.close();
-      }
+      // Files of the kernel have contents and no size.
+      await this.copyPieces(run, size === 0 ? Number.POSITIVE_INFINITY : size);
+      await attempt('File write failed:', targetPath, () => target.complete(Math.min(run.end, size || run.end)));
     } catch (error) {
       step.onBytes(-run.copied);
       // Best effort: the failure that is told is the first one.
-      if (!(error instanceof CopyError && isHopeless(error.status))) await removeFile(to, name).catch(() => undefined);
+      if (!(error instanceof CopyError && isHopeless(error.status))) await target.discard().catch(() => undefined);
       throw error;
+    } finally {
+      await target.close();
     }
   }
 
@@ -163,9 +161,4 @@ class PieceRun {
     this.copied += bytes;
     this.step.onBytes(bytes);
   }
-}
-
-/** A device that was written to stays. */
-async function removeFile(folder: TreeFolder, name: Buffer): Promise<void> {
-  if ((await folder.node(name))?.kind === 'file') await folder.remove(name);
 }

@@ -62,6 +62,8 @@ export interface TargetFile {
   write(data: Uint8Array, offset: number): Promise<void>;
   /** All is written: gives the file its size, which a hole at the end has not. */
   complete(size: number): Promise<void>;
+  /** The copy has failed: removes a new file, and empties an overwritten one, which keeps its names, owner and attributes. */
+  discard(): Promise<void>;
   close(): Promise<void>;
 }
 

@@ -41,6 +41,8 @@ export class SparseFile implements TargetFile {
     private readonly file: WritableFile,
     /** The shortest hole that is worth a write more. */
     private readonly holeBytes: number,
+    /** Only for a file that the copy has created. */
+    private readonly remove?: () => Promise<unknown>,
   ) {}
 
   async write(data: Uint8Array, offset: number): Promise<void> {
@@ -53,6 +55,10 @@ export class SparseFile implements TargetFile {
 
   async complete(size: number): Promise<void> {
     if (this.end !== size) await this.file.truncate(size);
+  }
+
+  async discard(): Promise<void> {
+    await (this.remove ? this.remove() : this.file.truncate(0));
   }
 
   close(): Promise<void> {

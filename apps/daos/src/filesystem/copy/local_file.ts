@@ -20,6 +20,8 @@ const closeFile = promisify(close);
 export interface OpenTarget {
   readonly fd: number;
   readonly isFile: boolean;
+  /** Only for a file that was just created. */
+  readonly remove?: (() => Promise<void>) | undefined;
 }
 
 /** A file of this host, open for reading. */
@@ -53,7 +55,7 @@ export class LocalSource implements SourceFile {
   }
 }
 
-export function localTarget({ fd, isFile }: OpenTarget): TargetFile {
+export function localTarget({ fd, isFile, remove }: OpenTarget): TargetFile {
   const file = {
     write: async (data: Uint8Array, offset: number): Promise<void> => {
       for (let done = 0; done < data.length;) done += (await writeAt(fd, data, done, data.length - done, offset + done)).bytesWritten;
@@ -62,22 +64,20 @@ export function localTarget({ fd, isFile }: OpenTarget): TargetFile {
     close: (): Promise<void> => closeFile(fd),
   };
   // A device has neither holes nor a size.
-  return isFile ? new SparseFile(file, HOLE_BYTES) : { ...file, complete: () => Promise.resolve() };
+  return isFile
+    ? new SparseFile(file, HOLE_BYTES, remove)
+    : { ...file, complete: () => Promise.resolve(), discard: () => Promise.resolve() };
 }
 
-/** Writes the whole content and closes the file. */
+/** Writes the whole content. */
 export function storeSync({ fd, isFile }: OpenTarget, data: Uint8Array): void {
-  try {
-    if (!isFile) return writeAllSync(fd, data, 0, data.length, null);
-    let written = 0;
-    for (const [start, end] of dataRuns(Buffer.from(data.buffer, data.byteOffset, data.byteLength), HOLE_BYTES)) {
-      writeAllSync(fd, data, start, end, start);
-      written = end;
-    }
-    if (written < data.length) ftruncateSync(fd, data.length);
-  } finally {
-    closeSync(fd);
+  if (!isFile) return writeAllSync(fd, data, 0, data.length, null);
+  let written = 0;
+  for (const [start, end] of dataRuns(Buffer.from(data.buffer, data.byteOffset, data.byteLength), HOLE_BYTES)) {
+    writeAllSync(fd, data, start, end, start);
+    written = end;
   }
+  if (written < data.length) ftruncateSync(fd, data.length);
 }
 
 function writeAllSync(fd: number, data: Uint8Array, start: number, end: number, position: number | null): void {

@@ -1,4 +1,4 @@
-import { chmodSync, closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, unlinkSync, type BigIntStats } from 'node:fs';
+import { chmodSync, closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, type BigIntStats } from 'node:fs';
 import { chmod, lchown, link, lstat, mkdir, opendir, readdir, readlink, rmdir, symlink, unlink } from 'node:fs/promises';
 
 import { S_IFMT } from '@daos/dfs';
@@ -110,8 +110,12 @@ export class LocalFolder implements TreeFolder {
     try {
       storeSync(target, data);
     } catch (error) {
-      if (target.isFile) unlinkSync(this.child(name));
+      await localTarget(target)
+        .discard()
+        .catch(() => undefined);
       throw error;
+    } finally {
+      closeSync(target.fd);
     }
   }
 
@@ -218,7 +222,7 @@ export class LocalFolder implements TreeFolder {
       const hasMode = created !== undefined && !this.hasDefaultAcl && (mode & currentUmask()) === 0;
       if (policy === 'exact' && !hasMode) setExactMode(path, mode);
       if (created === undefined) ftruncateSync(fd, 0);
-      return { fd, isFile: true };
+      return { fd, isFile: true, remove: created === undefined ? undefined : () => unlink(path) };
     } catch (error) {
       closeSync(fd);
       throw error;
