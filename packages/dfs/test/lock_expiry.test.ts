@@ -78,6 +78,17 @@ describe('the locks of a paused client', () => {
     expect([a.lost, a.locks.confirm(FILE)]).toEqual([[], undefined]);
   });
 
+  it('are confirmed after ten heartbeats that slow servers have acknowledged too late', async () => {
+    let late = 0;
+    a.blocks = (method) => {
+      if (method === 'update' && late++ < 10) a.advance(3000);
+      return false;
+    };
+    a.advance(3000);
+    await a.locks.confirm(FILE);
+    expect([late, a.lost]).toEqual([11, []]);
+  });
+
   it.each([
     ['SIGSTOP', { monotonicMs: SILENCE_MS, wallMs: SILENCE_MS }],
     ['a suspend, which stops the monotonic clock', { wallMs: SILENCE_MS }],

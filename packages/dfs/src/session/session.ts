@@ -21,8 +21,8 @@ const PROBE_MS = SILENCE_MS / 2;
 const GRACE_MS = 8 * BUSY_RENEW_MS;
 /** The target is asked at most this often whether one client has ended. */
 const ASK_MS = 500;
-/** A write that spans a pause is acknowledged too late to prove anything, and is repeated. */
-const RENEWALS_MAX = 3;
+/** A write that is acknowledged too late proves nothing, and is repeated: slow servers get a minute or more, as for an RPC. */
+const RENEWALS_MAX = 60_000 / SESSION_VALID_MS;
 
 export type LeaseClock = Pick<Clock, 'monotonicMs' | 'wallMs'>;
 
