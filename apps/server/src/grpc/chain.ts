@@ -78,7 +78,8 @@ export async function runUnary<Req, Resp>(
   } catch (error) {
     const elapsed = (performance.now() - started).toFixed(1);
     const line = `gRPC handler for ${path.slice(1)} failed: ${logText(error)} (elapsed: ${elapsed}ms)`;
-    if (isNoNews(error)) options.log.debug(line);
+    const isAbandoned = call.cancelled && (error as Error | undefined)?.name === 'AbortError';
+    if (isAbandoned || isNoNews(error)) options.log.debug(line);
     else options.log.error(line);
     return { error: toGrpcStatus(error, makeMetadata) };
   }

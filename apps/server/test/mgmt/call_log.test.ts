@@ -5,6 +5,7 @@ import { runUnary, type ChainOptions } from '../../src/grpc/chain.js';
 
 it.each([
   ['a locked pool, which its caller waits for,', 'debug', faultPoolLocked('tank', '1', 'noon')],
+  ['the end of a call that its caller has cancelled', 'debug', AbortSignal.abort().reason as Error],
   ['another failure', 'error', new Error('broken')],
 ])('%s is logged as %s', async (_, level, error) => {
   const lines: string[] = [];
@@ -15,6 +16,7 @@ it.each([
     request: { sys: 'daos_server-2.9.100' },
     metadata: new Metadata(),
     getDeadline: () => Infinity,
+    cancelled: true,
     on() {},
     once() {},
   };
@@ -25,5 +27,5 @@ it.each([
     options,
     () => new Metadata(),
   );
-  expect(lines).toEqual([expect.stringMatching(`^${level} .*(is locked|broken)`)]);
+  expect(lines).toEqual([expect.stringMatching(`^${level} .*(is locked|aborted|broken)`)]);
 });
