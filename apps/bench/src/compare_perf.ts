@@ -84,7 +84,7 @@ export function medianTurns(ours: readonly Figure[][], theirs: readonly Figure[]
     const pairs = ours.map((figures, turn) => ({
       ...(figures[phase] as Figure),
       reference,
-      referenceOpsPerSecond: (theirs[turn]?.[phase] as Figure).opsPerSecond,
+      referenceOpsPerSecond: theirs[turn]?.[phase]?.opsPerSecond ?? NaN,
     }));
     pairs.sort((a, b) => a.opsPerSecond / a.referenceOpsPerSecond - b.opsPerSecond / b.referenceOpsPerSecond);
     return pairs[(pairs.length - 1) >> 1] as Figure;
