@@ -1,4 +1,4 @@
-// The layer table: which packages each package may import. ESLint (eslint.config.mjs) enforces it on every import.
+// The layer table: which packages each package may import. The linter (lint_rules.mjs) enforces it on every import.
 // A service has two halves: `dc` runs in clients and must be installable without a server, `ds` runs in engines.
 
 import { existsSync, readdirSync } from 'node:fs';

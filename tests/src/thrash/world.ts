@@ -144,7 +144,8 @@ export class World {
 
   /** Repeats the work until it succeeds. Throws its last error after that long, and a violation at once. */
   async eventually<T>(timeoutMs: number, work: () => Promise<T>): Promise<T> {
-    for (let [endMs, last] = [this.nowMs() + timeoutMs, '']; ; await this.sleep(POLL_MS)) {
+    const endMs = this.nowMs() + timeoutMs;
+    for (let last = ''; ; await this.sleep(POLL_MS)) {
       try {
         return await work();
       } catch (error) {

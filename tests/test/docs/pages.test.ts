@@ -65,7 +65,7 @@ describe('the Markdown pages', () => {
 
   it('never run a program of this project with npx, which would look its name up in the npm registry', () => {
     const calls = PAGES.flatMap((page) =>
-      (read(page).match(/\bnpx (?!--package \.\/|(?:jest|nx|tsc|eslint|prettier)\b)[\w@-]+/g) ?? []).map((call) => `${page}: ${call}`),
+      (read(page).match(/\bnpx (?!--package \.\/|(?:jest|nx|tsc|oxlint|oxfmt)\b)[\w@-]+/g) ?? []).map((call) => `${page}: ${call}`),
     );
     expect(calls).toEqual([]);
   });

@@ -30,7 +30,9 @@ export interface Fault {
    * `stall`: nothing happens until `releaseStalls`.
    */
   readonly effect:
-    { readonly kind: 'fail'; readonly code?: string } | { readonly kind: 'tear'; readonly bytes: number } | { readonly kind: 'stall' };
+    | { readonly kind: 'fail'; readonly code?: string }
+    | { readonly kind: 'tear'; readonly bytes: number }
+    | { readonly kind: 'stall' };
 }
 
 /** What becomes of unsynced sectors in a crash: none survives, or each by the toss of a coin. */

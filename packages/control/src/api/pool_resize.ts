@@ -11,7 +11,8 @@ const POOL_RESIZE = unaryMethod('/mgmt.MgmtSvc/PoolResize', PoolResizeReq, PoolR
  * Ranks that are out of the pool have a share of `totalBytes` only with `countsAllRanks`.
  */
 export type PoolResizeParams =
-  { readonly totalBytes: bigint; readonly countsAllRanks?: boolean } | { readonly tierBytes: readonly bigint[] };
+  | { readonly totalBytes: bigint; readonly countsAllRanks?: boolean }
+  | { readonly tierBytes: readonly bigint[] };
 
 /**
  * Grows a pool on its ranks while it is in use. Idempotent: repeat it after a failure, or when the `pendingRanks` of the result run again.

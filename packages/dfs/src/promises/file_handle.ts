@@ -18,7 +18,10 @@ type Data = string | Bytes;
 type Position = number | bigint | null | undefined;
 type Time = number | string | Date;
 type FileOptions =
-  BufferEncoding | 'buffer' | null | { encoding?: BufferEncoding | 'buffer' | null | undefined; signal?: AbortSignal | undefined };
+  | BufferEncoding
+  | 'buffer'
+  | null
+  | { encoding?: BufferEncoding | 'buffer' | null | undefined; signal?: AbortSignal | undefined };
 
 interface Range {
   readonly buffer?: Bytes;

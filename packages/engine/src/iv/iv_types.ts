@@ -54,7 +54,9 @@ export interface IvClass<V = unknown> {
 }
 
 export type IvChange<V> =
-  { readonly kind: 'value'; readonly value: V } | { readonly kind: 'invalid' } | { readonly kind: 'failed'; readonly error: Error };
+  | { readonly kind: 'value'; readonly value: V }
+  | { readonly kind: 'invalid' }
+  | { readonly kind: 'failed'; readonly error: Error };
 
 interface IvMessage {
   readonly namespace: string;

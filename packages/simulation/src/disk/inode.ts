@@ -8,7 +8,8 @@ export const SECTOR_BYTES = 512;
 
 /** A change that is in the cache of the operating system only. */
 type Pending =
-  { readonly kind: 'write'; readonly offset: number; readonly bytes: Uint8Array } | { readonly kind: 'truncate'; readonly length: number };
+  | { readonly kind: 'write'; readonly offset: number; readonly bytes: Uint8Array }
+  | { readonly kind: 'truncate'; readonly length: number };
 
 /** The bytes of a file: what programs see, and what the medium holds. */
 export class Inode {

@@ -1,5 +1,12 @@
 export type Property =
-  'wrong data' | 'unexplained error' | 'refusal' | 'no recovery' | 'wrong health' | 'lost space' | 'unexplained log line' | 'hang';
+  | 'wrong data'
+  | 'unexplained error'
+  | 'refusal'
+  | 'no recovery'
+  | 'wrong health'
+  | 'lost space'
+  | 'unexplained log line'
+  | 'hang';
 
 /** A broken property. No fault excuses it. */
 export class Violation extends Error {

@@ -30,7 +30,8 @@ export interface HealthFacts extends ToleranceFacts {
   readonly rebuild: PoolRebuildStatus;
   /** Replicas of the management service, and the addresses of those that do not respond; undefined: unknown. */
   readonly management:
-    { readonly replicas: number; readonly down: readonly string[]; readonly certificateWarnings?: readonly string[] } | undefined;
+    | { readonly replicas: number; readonly down: readonly string[]; readonly certificateWarnings?: readonly string[] }
+    | undefined;
 }
 
 /** Bounds the reply; the containers that tolerate the least come first. */

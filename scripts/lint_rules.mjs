@@ -1,6 +1,11 @@
-// Rules for ESLint about what lies between files: circles of imports, and folders with too many of them.
+// Our own rules for oxlint: layers, import cycles, the size of directories, and access to RPCs.
 import { existsSync, readdirSync, readFileSync } from 'node:fs';
-import { basename, dirname, resolve } from 'node:path';
+import { basename, dirname, relative, resolve } from 'node:path';
+
+import { IMPORTABLE, MAY_IMPORT, checkLayerTable } from './layers.mjs';
+
+const ROOT = dirname(import.meta.dirname);
+checkLayerTable(ROOT);
 
 /** Imports and re-exports of other files of the package that remain at run time. */
 const RUNTIME_IMPORT = /^(?:import|export)(?! type\b)\b[^;]*?from '(\.[^']+)'/gm;
@@ -67,4 +72,43 @@ const maxFiles = {
   },
 };
 
-export default { rules: { 'no-import-circle': noImportCircle, 'max-files': maxFiles } };
+/** The most specific row of the layer table comes first. */
+const ROWS = Object.keys(MAY_IMPORT).sort((a, b) => b.length - a.length);
+
+/** @type {(row: string, specifier: string) => string | undefined} */
+function layerViolation(row, specifier) {
+  if (row.endsWith('/src/dc') && /(^|\/)ds(\/|$)/.test(specifier)) return 'A client half (dc) may not import a server half (ds).';
+  const own = row.split('/')[1];
+  const forbidden = IMPORTABLE.find(
+    (name) => `${specifier}/`.startsWith(`@daos/${name}/`) && !MAY_IMPORT[row].includes(name) && name.split('/')[0] !== own,
+  );
+  return forbidden && `${row} may not import @daos/${forbidden}: see the layer table in scripts/layers.mjs.`;
+}
+
+const layers = {
+  meta: { type: 'problem', schema: [] },
+  create({ filename, report }) {
+    const path = relative(ROOT, filename);
+    const row = ROWS.find((directory) => path.startsWith(directory.includes('/src') ? `${directory}/` : `${directory}/src/`));
+    if (!row) return {};
+    const check = (node) => {
+      const message = node.source && layerViolation(row, node.source.value);
+      if (message) report({ node, message });
+    };
+    return { ImportDeclaration: check, ExportNamedDeclaration: check, ExportAllDeclaration: check };
+  },
+};
+
+/** An RPC that does not say who may call it would be open to everybody. */
+const rpcCallers = {
+  meta: { type: 'problem', schema: [] },
+  create: ({ report }) => ({
+    'CallExpression[callee.name=/^define(OneWay|Service)?Rpc$/] > ObjectExpression:not(:has(> Property[key.name="callers"]))': (node) =>
+      report({ node, message: "Say who may call the RPC: `callers: 'servers'` or `callers: 'anyone'`." }),
+  }),
+};
+
+export default {
+  meta: { name: 'daos' },
+  rules: { layers, 'rpc-callers': rpcCallers, 'no-import-circle': noImportCircle, 'max-files': maxFiles },
+};
