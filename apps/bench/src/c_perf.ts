@@ -1,17 +1,16 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join, resolve } from 'node:path';
+import { resolve } from 'node:path';
 
 import { daosInit } from '@daos/client';
 import { dfsConnect, type DfsFile } from '@daos/dfs';
-import { LocalSystem } from '@daos/local-app';
-import Table from 'cli-table3';
 import { Command } from 'commander';
 
 import { compileWithSdk } from './c/compile.js';
 import { CWorker, type CpuRound, type Workload } from './c/worker.js';
 import { ROUND_MS } from './measure/in_turns.js';
-import { wholeNumber } from './measure/size_option.js';
+import { wholeNumber } from './measure/options.js';
+import { terminalTable } from './measure/table.js';
+import { withTemporarySystem } from './measure/temporary.js';
 
 const [KIB, MIB] = [2 ** 10, 2 ** 20];
 const [POOL, CONTAINER, PATH, FILE_BYTES] = ['tank', 'c_perf', '/data', 16 * MIB];
@@ -36,16 +35,10 @@ export async function main(argv: readonly string[]): Promise<void> {
     .option('--targets <n>', 'number of targets per engine', wholeNumber, 2)
     .parse([...argv])
     .opts<{ sdk?: string; targets: number }>();
-  const work = await mkdtemp(join(tmpdir(), 'daos-c-'));
-  const system = new LocalSystem({ dir: join(work, 'system'), targets });
-  try {
+  await withTemporarySystem(tmpdir(), { targets }, async (system, work) => {
     const program = await compileWithSdk('c/worker.c', work, sdk);
-    await system.start();
     process.stdout.write(await compare(program, system.agentDir));
-  } finally {
-    await system.stop();
-    await rm(work, { recursive: true, force: true });
-  }
+  });
 }
 
 async function compare(program: string, agentDir: string): Promise<string> {
@@ -63,11 +56,7 @@ async function compare(program: string, agentDir: string): Promise<string> {
   await using worker = await start();
   const privateBytes = [worker.bridgePrivateBytes()];
   const head = ['what', 'C ops/s', 'TypeScript ops/s', 'ratio', 'target', 'C CPU us/op', 'TypeScript CPU us/op'];
-  const table = new Table({
-    head,
-    colAligns: head.map((_, i) => (i === 0 ? 'left' : 'right')),
-    style: { head: [], border: [], compact: true },
-  });
+  const table = terminalTable(head);
   for (const workload of WORKLOADS) {
     const [cRounds, typescriptRounds]: [CpuRound[], CpuRound[]] = [[], []];
     while (cRounds.length < ROUNDS) {

@@ -1,13 +1,12 @@
 import { spawnSync } from 'node:child_process';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { LocalSystem } from '@daos/local-app';
 import { Command } from 'commander';
 
-import { wholeNumber } from './measure/size_option.js';
+import { wholeNumber } from './measure/options.js';
+import { withTemporarySystem } from './measure/temporary.js';
 
 const APPS = fileURLToPath(new URL('../../..', import.meta.url));
 const ROUNDS_DEFAULT = 20;
@@ -28,10 +27,7 @@ export async function main(argv: readonly string[]): Promise<void> {
 }
 
 async function measure(rounds: number): Promise<void> {
-  const work = await mkdtemp(join(tmpdir(), 'daos-commands-'));
-  const system = new LocalSystem({ dir: join(work, 'system') });
-  try {
-    await system.start();
+  await withTemporarySystem(tmpdir(), {}, (system) => {
     const env = { ...process.env, NODE_OPTIONS: '', DAOS_AGENT_DRPC_DIR: system.agentDir };
     const command = (app: string, ...args: string[]): Measured => {
       const start = [join(APPS, app, 'bin', `${app}.mjs`), ...(app === 'dmg' ? ['-o', system.controlConfig] : []), ...args];
@@ -47,10 +43,7 @@ async function measure(rounds: number): Promise<void> {
       }
     }
     process.stdout.write(report(commands, node));
-  } finally {
-    await system.stop();
-    await rm(work, { recursive: true, force: true });
-  }
+  });
 }
 
 function timeOf({ name, args, env }: Measured): number {

@@ -1,4 +1,3 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
@@ -8,7 +7,8 @@ import { Command } from 'commander';
 import { CheckoutSystem, checkBuilt, type Worker } from './compare/checkout.js';
 import { WORKLOADS, type Workload } from './compare/workloads.js';
 import { printFigures, type Figure } from './measure/report.js';
-import { wholeNumber } from './measure/size_option.js';
+import { wholeNumber } from './measure/options.js';
+import { inTemporaryDirectory } from './measure/temporary.js';
 
 const THIS_CHECKOUT = fileURLToPath(new URL('../../../..', import.meta.url));
 
@@ -38,23 +38,23 @@ async function compare(other: string, { turns, targets, only, dir }: Options): P
   checkBuilt(other);
   const workloads = WORKLOADS.filter(({ name }) => name.includes(only));
   if (workloads.length === 0) throw new Error(`no workload has "${only}" in its name: ${WORKLOADS.map(({ name }) => name).join('; ')}`);
-  const work = await mkdtemp(join(dir, 'compare-'));
-  const systems: CheckoutSystem[] = [];
-  // a terminal's Ctrl-C ends systems and workers, and then their folder is removed
-  process.once('SIGINT', () => undefined);
-  try {
-    for (const [i, checkout] of [THIS_CHECKOUT, other].entries())
-      systems.push(await CheckoutSystem.start(checkout, join(work, `${i}`), targets));
-    const figures: Figure[] = [];
-    for (const workload of workloads) {
-      const [ours = [], theirs = []] = await inTurns(systems, workload, turns);
-      figures.push(...medianTurns(ours, theirs, other));
+  return inTemporaryDirectory(dir, async (work) => {
+    const systems: CheckoutSystem[] = [];
+    // a terminal's Ctrl-C ends systems and workers, and then their folder is removed
+    process.once('SIGINT', () => undefined);
+    try {
+      for (const [i, checkout] of [THIS_CHECKOUT, other].entries())
+        systems.push(await CheckoutSystem.start(checkout, join(work, `${i}`), targets));
+      const figures: Figure[] = [];
+      for (const workload of workloads) {
+        const [ours = [], theirs = []] = await inTurns(systems, workload, turns);
+        figures.push(...medianTurns(ours, theirs, other));
+      }
+      return figures;
+    } finally {
+      for (const system of systems) await system.stop();
     }
-    return figures;
-  } finally {
-    for (const system of systems) await system.stop();
-    await rm(work, { recursive: true, force: true });
-  }
+  });
 }
 
 /** For each system the figures of each turn. */
@@ -84,7 +84,7 @@ export function medianTurns(ours: readonly Figure[][], theirs: readonly Figure[]
     const pairs = ours.map((figures, turn) => ({
       ...(figures[phase] as Figure),
       reference,
-      referenceOpsPerSecond: theirs[turn]?.[phase]?.opsPerSecond ?? NaN,
+      referenceOpsPerSecond: ((theirs[turn] as Figure[])[phase] as Figure).opsPerSecond,
     }));
     pairs.sort((a, b) => a.opsPerSecond / a.referenceOpsPerSecond - b.opsPerSecond / b.referenceOpsPerSecond);
     return pairs[(pairs.length - 1) >> 1] as Figure;

@@ -1,15 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 
 import { Command, InvalidArgumentError } from 'commander';
 import { daosInit, type Daos, type Pool } from '@daos/client';
 
+import { inTemporaryDirectory } from './measure/temporary.js';
 import { measureEcho } from './references/echo_reference.js';
 import { openFileReference } from './references/file_reference.js';
 import { measure, type Measured } from './measure/latency.js';
-import { printFigures, type Figure } from './measure/report.js';
-import { wholeNumber } from './measure/size_option.js';
+import { printFigures, type Figure, ratesOf } from './measure/report.js';
+import { wholeNumber } from './measure/options.js';
 
 const FLUSH_REFERENCE = 'durable 4 KiB writes of a file, one by one';
 const FLUSH_BYTES = 4096;
@@ -51,15 +50,15 @@ export async function runContPerf(options: ContPerfOptions): Promise<Figure[]> {
 }
 
 async function flushesPerSecond(dir: string): Promise<number> {
-  const work = await mkdtemp(join(dir, 'cont_perf-'));
-  const reference = await openFileReference(work, FLUSH_BYTES, 1);
-  try {
-    const { operations, seconds } = await reference.updates();
-    return operations / seconds;
-  } finally {
-    await reference.close();
-    await rm(work, { recursive: true, force: true });
-  }
+  return inTemporaryDirectory(dir, async (work) => {
+    const reference = await openFileReference(work, FLUSH_BYTES, 1);
+    try {
+      const { operations, seconds } = await reference.updates();
+      return operations / seconds;
+    } finally {
+      await reference.close();
+    }
+  });
 }
 
 async function attach({ agentDir, pool }: ContPerfOptions): Promise<Client> {
@@ -91,13 +90,10 @@ async function runClients(clients: readonly Client[], { number, pool: poolId }: 
   return figures;
 }
 
-function figureOf(name: string, clients: number, { operations, seconds, latency }: Measured): Figure {
+function figureOf(name: string, clients: number, measured: Measured): Figure {
   return {
     name: `${name}, ${clients} ${clients === 1 ? 'client' : 'clients'}`,
-    opsPerSecond: operations / seconds,
-    mbPerSecond: 0,
-    p50Us: latency.percentile(50),
-    p99Us: latency.percentile(99),
+    ...ratesOf(measured),
   };
 }
 

@@ -2,10 +2,10 @@ import { mkdir, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join, resolve } from 'node:path';
 
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 
 import { REDUNDANCIES, WORKLOADS, type Redundancy, type Workload } from './cost/catalog.js';
-import { CEPH_PROGRAMS } from './cost/ceph_cluster.js';
+import { CEPH_PROGRAMS } from './references/ceph_cluster.js';
 import { costRecord, type CostRecord, type PeerName } from './cost/cost_record.js';
 import { costTable } from './cost/cost_table.js';
 import { DaosPeer } from './cost/daos_peer.js';
@@ -13,8 +13,8 @@ import { DiskPeer } from './cost/disk_peer.js';
 import type { Peer, PeerOptions } from './cost/peer.js';
 import { RadosPeer } from './cost/rados_peer.js';
 import { withInterruption } from './measure/interruption.js';
-import { wholeNumber } from './measure/size_option.js';
-import { isInstalled } from './mount/program.js';
+import { wholeNumber, listOf, namesOf, positiveSeconds } from './measure/options.js';
+import { isInstalled } from './measure/program.js';
 
 interface PeerKind {
   readonly name: PeerName;
@@ -38,9 +38,9 @@ export interface CostOptions extends Omit<PeerOptions, 'signal'> {
 export function costProgram(): Command {
   return new Command('cost_perf')
     .description('Measures the rate and cost of operations on a temporary system, beside Ceph RADOS and the raw disk.')
-    .option('--classes <list>', `redundancy: ${namesOf(REDUNDANCIES)} (default: all)`, selectionOf(REDUNDANCIES))
-    .option('--workloads <list>', `${namesOf(WORKLOADS)} (default: all)`, selectionOf(WORKLOADS))
-    .option('--peers <list>', `${namesOf(PEERS)} (default: those that are installed)`, selectionOf(PEERS))
+    .option('--classes <list>', `redundancy: ${namesOf(REDUNDANCIES)} (default: all)`, listOf(REDUNDANCIES))
+    .option('--workloads <list>', `${namesOf(WORKLOADS)} (default: all)`, listOf(WORKLOADS))
+    .option('--peers <list>', `${namesOf(PEERS)} (default: those that are installed)`, listOf(PEERS))
     .option('--engines <n>', 'number of engines, each with one target, and of OSDs', wholeNumber, 5)
     .option('--in-flight <n>', 'number of concurrent calls', wholeNumber, 16)
     .option('--seconds <s>', 'measured time of each row', positiveSeconds, 3)
@@ -114,23 +114,4 @@ function installedPeers(selected: readonly PeerKind[] | undefined): PeerKind[] {
     if (missing) process.stderr.write(`skipping ${name}, which needs: ${missing}\n`);
     return !missing;
   });
-}
-
-function selectionOf<T extends { readonly name: string }>(all: readonly T[]): (list: string) => T[] {
-  return (list) => {
-    const names = list.split(',');
-    const unknown = names.find((name) => !all.some((item) => item.name === name));
-    if (unknown !== undefined) throw new InvalidArgumentError(`"${unknown}" is not one of ${namesOf(all)}`);
-    return all.filter(({ name }) => names.includes(name));
-  };
-}
-
-function namesOf(items: readonly { readonly name: string }[]): string {
-  return items.map(({ name }) => name).join(', ');
-}
-
-function positiveSeconds(text: string): number {
-  const seconds = Number(text);
-  if (!(seconds > 0 && seconds <= 3600)) throw new InvalidArgumentError('expected a number of seconds above 0, and at most 3600');
-  return seconds;
 }

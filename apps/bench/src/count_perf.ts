@@ -2,17 +2,16 @@ import { existsSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 
-import Table from 'cli-table3';
 import { Command, Option } from 'commander';
 
 import { compileLibrary, compileWithSdk } from './c/compile.js';
-import { formatFigure } from './cost/cost_table.js';
 import { countOperation, type CountRecord } from './counts/count_operation.js';
 import { OPERATIONS } from './counts/operations.js';
 import { withInterruption } from './measure/interruption.js';
-import { wholeNumber } from './measure/size_option.js';
-import { inTemporaryDirectory } from './mount/places.js';
-import { isInstalled } from './mount/program.js';
+import { wholeNumber } from './measure/options.js';
+import { formatFigure, terminalTable } from './measure/table.js';
+import { inTemporaryDirectory } from './measure/temporary.js';
+import { isInstalled } from './measure/program.js';
 
 export interface CountOptions {
   readonly operations: readonly string[];
@@ -79,11 +78,7 @@ function countTable(records: readonly CountRecord[]): string {
     'Payload\ncopies',
     'Deoptimizations\nearly, warm',
   ];
-  const table = new Table({
-    head: ['Operation', ...figures],
-    colAligns: ['left', ...figures.map(() => 'right' as const)],
-    style: { head: [], border: [], compact: true },
-  });
+  const table = terminalTable(['Operation', ...figures]);
   for (const record of records) {
     const title = OPERATIONS.find(({ name }) => name === record.operation)?.title;
     const rates = [title, formatFigure(record.cold_ops_per_s), formatFigure(record.warm_ops_per_s)];

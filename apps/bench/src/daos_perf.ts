@@ -3,11 +3,11 @@ import { daosInit, type Container, type Pool } from '@daos/client';
 
 import { breakDown, breakdownJson, breakdownTable, phasesOf, type BreakdownColumn } from './breakdown/breakdown.js';
 import { DaosWorkload } from './daos_workload.js';
-import { scaledCount, wholeNumber } from './measure/size_option.js';
+import { scaledCount, wholeNumber } from './measure/options.js';
 import { ECHO_REFERENCE, measureEcho } from './references/echo_reference.js';
 import { measure, type Measured } from './measure/latency.js';
 import { parseCommands, type PerfCommand } from './measure/perf_command.js';
-import { printFigures, type Figure } from './measure/report.js';
+import { printFigures, type Figure, ratesOf } from './measure/report.js';
 
 const CLASS_BY_TAG: Readonly<Record<string, string>> = {
   TINY: 'S1',
@@ -142,13 +142,9 @@ function figureOf(
 ): Figure {
   const verb = { U: 'update', F: 'fetch', V: 'verify' }[command.letter] ?? command.letter;
   const bytes = command.size ?? options.size - (command.offset ?? 0);
-  const ops = measured.operations / measured.seconds;
   return {
     name: `daos_perf ${verb} ${bytes} B ${options.array ? 'array' : 'single value'}, ${inFlight} in flight`,
-    opsPerSecond: ops,
-    mbPerSecond: (ops * bytes) / 1e6,
-    p50Us: measured.latency.percentile(50),
-    p99Us: measured.latency.percentile(99),
+    ...ratesOf(measured, bytes),
     ...(echo ? { reference: ECHO_REFERENCE, referenceOpsPerSecond: echo.operations / echo.seconds } : {}),
   };
 }

@@ -1,11 +1,9 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
-import { join } from 'node:path';
 
 import { daosInit, type Pool } from '@daos/client';
 import { ErasureCode, PoolProp, setGaloisKernel } from '@daos/common';
 import { ControlClient, loadControlConfig, poolCreate, poolDestroy, poolExclude, tierBytesOfShare } from '@daos/control';
-import { LocalSystem, POOL_LABEL } from '@daos/local-app';
+import { POOL_LABEL } from '@daos/local-app';
 import { galoisMultiply } from '@daos/native';
 import { Command } from 'commander';
 
@@ -13,8 +11,9 @@ import { DaosWorkload } from './daos_workload.js';
 import { measureInTurns, referenceRound } from './measure/in_turns.js';
 import { LatencyRecorder, measure } from './measure/latency.js';
 import { parseCommands, type PerfCommand } from './measure/perf_command.js';
-import { printFigures, type Figure } from './measure/report.js';
-import { wholeNumber } from './measure/size_option.js';
+import { printFigures, type Figure, ratesOf } from './measure/report.js';
+import { wholeNumber } from './measure/options.js';
+import { withTemporarySystem } from './measure/temporary.js';
 
 const POOL = 'ec_perf';
 const ENGINES = 5;
@@ -78,11 +77,8 @@ export async function encodingFigure(): Promise<Figure> {
 
 /** Runs all measurements on a system of its own. */
 export async function runEcPerf(options: EcPerfOptions): Promise<Figure[]> {
-  const dir = await mkdtemp(join(options.dir, 'ec_perf-'));
-  const system = new LocalSystem({ dir: join(dir, 'system'), engines: ENGINES, targets: 1 });
   const figures = [await encodingFigure()];
-  try {
-    await system.start();
+  await withTemporarySystem(options.dir, { engines: ENGINES, targets: 1 }, async (system) => {
     using admin = new ControlClient(await loadControlConfig(system.controlConfig));
     const daos = await daosInit({ agentDir: system.agentDir });
     try {
@@ -93,10 +89,7 @@ export async function runEcPerf(options: EcPerfOptions): Promise<Figure[]> {
     } finally {
       await daos.close();
     }
-  } finally {
-    await system.stop();
-    await rm(dir, { recursive: true, force: true });
-  }
+  });
   return figures;
 }
 
@@ -174,13 +167,9 @@ async function inTurns(
 }
 
 function figureOf(name: string, total: Total, reference: string, other: Total): Figure {
-  const opsPerSecond = total.operations / total.seconds;
   return {
     name,
-    opsPerSecond,
-    mbPerSecond: (opsPerSecond * MIB) / 1e6,
-    p50Us: total.latency.percentile(50),
-    p99Us: total.latency.percentile(99),
+    ...ratesOf(total, MIB),
     reference,
     referenceOpsPerSecond: other.operations / other.seconds,
   };

@@ -2,15 +2,14 @@ import { accessSync, constants } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 
-import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
 
-import { formatFigure } from './cost/cost_table.js';
 import { cgroupProcsFile } from './growth/confined_system.js';
 import { GrowingStore, type GrowthRecord, type GrowthSetup } from './growth/growing_store.js';
 import { withInterruption } from './measure/interruption.js';
-import { byteCount, wholeNumber } from './measure/size_option.js';
-import { inTemporaryDirectory } from './mount/places.js';
+import { byteCount, wholeNumber } from './measure/options.js';
+import { formatFigure, terminalTable } from './measure/table.js';
+import { inTemporaryDirectory } from './measure/temporary.js';
 
 /** Keys are derived from 32-bit integers. */
 const KEYS_MAX = 2 ** 32;
@@ -72,11 +71,7 @@ export async function main(argv: readonly string[]): Promise<void> {
 }
 
 function growthTable(records: readonly GrowthRecord[]): string {
-  const table = new Table({
-    head: ['Keys', ...records.map(({ keys }) => keys.toLocaleString('en-US'))],
-    colAligns: ['left', ...records.map(() => 'right' as const)],
-    style: { head: [], border: [], compact: true },
-  });
+  const table = terminalTable(['Keys', ...records.map(({ keys }) => keys.toLocaleString('en-US'))]);
   const rows = records[0]?.get_paging ? [...ROWS, ...PAGING_ROWS] : ROWS;
   for (const [title, of] of rows) table.push([title, ...records.map((record) => formatFigure(of(record)))]);
   return table.toString();

@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -7,15 +7,16 @@ import { BIO_BLOCK_BYTES, BioFile } from '@daos/bio';
 import { RawDevice, kdevFormat, withDevice } from '@daos/bio/internal';
 import { daosInit } from '@daos/client';
 import { LoopDevice } from '@daos/gurt/testing';
-import { LocalSystem, POOL_LABEL } from '@daos/local-app';
+import { POOL_LABEL } from '@daos/local-app';
 import { alignedBuffer } from '@daos/native';
 import { Command } from 'commander';
 
 import { DaosWorkload } from './daos_workload.js';
-import { LatencyRecorder, measure } from './measure/latency.js';
+import { measure } from './measure/latency.js';
 import { parseCommands } from './measure/perf_command.js';
-import { printFigures, type Figure } from './measure/report.js';
-import { wholeNumber } from './measure/size_option.js';
+import { printFigures, type Figure, ratesOf } from './measure/report.js';
+import { wholeNumber } from './measure/options.js';
+import { withSystem, inTemporaryDirectory } from './measure/temporary.js';
 
 const MIB = 2 ** 20;
 const DIRECTIONS = ['write', 'read'] as const;
@@ -33,29 +34,27 @@ interface KdevPerfOptions {
 
 async function runKdevPerf(options: KdevPerfOptions): Promise<Figure[]> {
   const { values, credits } = options;
-  const dir = await mkdtemp(join(options.dir, 'kdev_perf-'));
-  let device: LoopDevice | undefined;
-  try {
-    const { path } = (device = new LoopDevice(join(dir, 'image'), (2 * values + 1024) * MIB, BIO_BLOCK_BYTES));
-    // or reads would come from the page cache of the image
-    execFileSync('losetup', ['--direct-io=on', path]);
-    const fio = { write: fioRate(path, 'write', options), read: fioRate(path, 'read', options) };
-    const figures: Figure[] = [];
-    const measurer: Measurer = async (name, direction, transfer) => {
-      const latency = new LatencyRecorder();
-      const opsPerSecond = values / (await measure(values, credits, transfer, { latency })).seconds;
-      const rates = { opsPerSecond, mbPerSecond: (opsPerSecond * MIB) / 1e6, p50Us: latency.percentile(50), p99Us: latency.percentile(99) };
-      figures.push({ name: `${direction} of 1 MiB, ${name}`, ...rates, reference: 'fio', referenceOpsPerSecond: fio[direction] });
-    };
-    for (const run of [measureBlob, measureEngine]) {
-      execFileSync('blkdiscard', ['--force', path], { stdio: 'ignore' });
-      await run(dir, path, values, measurer);
+  return inTemporaryDirectory(options.dir, async (dir) => {
+    let device: LoopDevice | undefined;
+    try {
+      const { path } = (device = new LoopDevice(join(dir, 'image'), (2 * values + 1024) * MIB, BIO_BLOCK_BYTES));
+      // or reads would come from the page cache of the image
+      execFileSync('losetup', ['--direct-io=on', path]);
+      const fio = { write: fioRate(path, 'write', options), read: fioRate(path, 'read', options) };
+      const figures: Figure[] = [];
+      const measurer: Measurer = async (name, direction, transfer) => {
+        const rates = ratesOf(await measure(values, credits, transfer), MIB);
+        figures.push({ name: `${direction} of 1 MiB, ${name}`, ...rates, reference: 'fio', referenceOpsPerSecond: fio[direction] });
+      };
+      for (const run of [measureBlob, measureEngine]) {
+        execFileSync('blkdiscard', ['--force', path], { stdio: 'ignore' });
+        await run(dir, path, values, measurer);
+      }
+      return figures;
+    } finally {
+      device?.detach();
     }
-    return figures;
-  } finally {
-    device?.detach();
-    await rm(dir, { recursive: true, force: true });
-  }
+  });
 }
 
 /** Its writes are durable, like ours, with one flush for as many as are in flight. */
@@ -92,9 +91,7 @@ async function measureBlob(storageDir: string, path: string, values: number, mea
 }
 
 async function measureEngine(dir: string, path: string, values: number, measurer: Measurer): Promise<void> {
-  const system = new LocalSystem({ dir: join(dir, 'system'), targets: 1, dataTier: () => ({ class: 'kdev', bdev_list: [path] }) });
-  try {
-    await system.start();
+  await withSystem({ dir: join(dir, 'system'), targets: 1, dataTier: () => ({ class: 'kdev', bdev_list: [path] }) }, async (system) => {
     await using daos = await daosInit({ agentDir: system.agentDir });
     const pool = await daos.poolConnect(POOL_LABEL);
     const shape = { objects: 1, dkeys: values, akeys: 1, values: 1, size: MIB, array: 'sequential', seed: 0 } as const;
@@ -102,9 +99,7 @@ async function measureEngine(dir: string, path: string, values: number, measurer
     for (const [index, command] of parseCommands('U F', 'UF').entries()) {
       await measurer('client and engine', DIRECTIONS[index] as Direction, async (value) => workload.run(command, value, 0));
     }
-  } finally {
-    await system.stop();
-  }
+  });
 }
 
 export async function main(argv: readonly string[]): Promise<void> {

@@ -2,13 +2,14 @@ import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { resolve } from 'node:path';
 
-import { Command, InvalidArgumentError } from 'commander';
+import { Command } from 'commander';
 
 import { withInterruption } from './measure/interruption.js';
-import { scaledCount, wholeNumber } from './measure/size_option.js';
+import { scaledCount, wholeNumber, atMost, listOf } from './measure/options.js';
+import { inTemporaryDirectory } from './measure/temporary.js';
 import { runBenchmark } from './mount/benchmark.js';
 import { JOB_IDS, type JobId, type JobSizes } from './mount/jobs.js';
-import { dfusePlace, directoryPlace, inTemporaryDirectory, type Place } from './mount/places.js';
+import { dfusePlace, directoryPlace, type Place } from './mount/places.js';
 import { resultJson, resultTable, type Result } from './mount/results.js';
 
 const PLACE_IDS = ['dfuse', 'async', 'local'] as const;
@@ -79,21 +80,4 @@ async function measure(options: Options, directories: readonly string[]): Promis
 function existingDirectory(path: string): string {
   if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`${path} is not a directory; create or mount it first`);
   return resolve(path);
-}
-
-function listOf<T extends string>(known: readonly T[]): (text: string) => T[] {
-  return (text) => {
-    const words = text.split(',');
-    const unknown = words.find((word) => !known.some((id) => id === word));
-    if (unknown !== undefined) throw new InvalidArgumentError(`"${unknown}" is not one of ${known.join(', ')}`);
-    return known.filter((id) => words.includes(id));
-  };
-}
-
-function atMost(max: number, parse: (text: string) => number): (text: string) => number {
-  return (text) => {
-    const value = parse(text);
-    if (value > max) throw new InvalidArgumentError(`expected at most ${max}`);
-    return value;
-  };
 }

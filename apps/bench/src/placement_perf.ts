@@ -1,9 +1,9 @@
 import { ComponentType, type PoolMap } from '@daos/common';
 import { unsignedOption } from '@daos/gurt';
 import { Placement, type PlaceOptions } from '@daos/placement';
-import Table from 'cli-table3';
 import { Command, InvalidArgumentError } from 'commander';
 
+import { terminalTable } from './measure/table.js';
 import {
   clusterMap,
   mapBytes,
@@ -15,8 +15,8 @@ import {
   objectIds,
   type Cluster,
 } from './placement_measure.js';
-import { printFigures, type Figure } from './measure/report.js';
-import { wholeNumber } from './measure/size_option.js';
+import { printFigures, type Figure, ratesOf } from './measure/report.js';
+import { wholeNumber } from './measure/options.js';
 
 /** Most layouts before the clock starts, and after. */
 const WARM_UP = 5000;
@@ -161,10 +161,7 @@ function speedOf(map: PoolMap, subject: string, className: string, options: Plac
   const jumpSeconds = measureJump(map.targets.length, shards * layouts);
   return {
     name: `placement_perf ${subject}, ${shards} shards`,
-    opsPerSecond: measured.operations / measured.seconds,
-    mbPerSecond: 0,
-    p50Us: measured.latency.percentile(50),
-    p99Us: measured.latency.percentile(99),
+    ...ratesOf(measured),
     reference: `plain jump hashes, ${shards} each`,
     referenceOpsPerSecond: layouts / jumpSeconds,
   };
@@ -187,11 +184,7 @@ function rounded(value: number): number {
 }
 
 function qualityTable(quality: readonly Quality[]): string {
-  const table = new Table({
-    head: ['what', 'value', '', 'reference', '', 'ratio'],
-    colAligns: ['left', 'right', 'left', 'left', 'right', 'right'],
-    style: { head: [], border: [] },
-  });
+  const table = terminalTable(['what', 'value', '', 'reference', '', 'ratio'], [0, 2, 3]);
   for (const { name, value, unit, reference, referenceValue } of quality) {
     table.push([name, String(rounded(value)), unit, reference, String(rounded(referenceValue)), String(rounded(value / referenceValue))]);
   }

@@ -1,14 +1,14 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 
 import { Command } from 'commander';
 
+import { isInstalled } from './measure/program.js';
+import { inTemporaryDirectory } from './measure/temporary.js';
 import { EtcdCluster } from './references/etcd_cluster.js';
 import { measure, type Measured } from './measure/latency.js';
 import { RdbCluster, type PerfCluster } from './rdb/rdb_cluster.js';
 import { printFigures, type Figure } from './measure/report.js';
-import { byteCount, wholeNumber } from './measure/size_option.js';
+import { byteCount, wholeNumber } from './measure/options.js';
 
 interface RdbPerfOptions {
   readonly replicas: number;
@@ -27,28 +27,28 @@ const ROUNDS = 3;
 
 /** Measures durable updates of a replicated database beside etcd's, each replica in a process of its own. */
 export async function runRdbPerf(options: RdbPerfOptions): Promise<Figure[]> {
-  const dir = await mkdtemp(join(options.dir, 'rdb_perf-'));
-  const clusters: PerfCluster[] = [];
-  try {
-    const ours = await RdbCluster.start(dir, options.replicas);
-    clusters.push(ours);
-    const etcd = options.reference ? await EtcdCluster.start(dir, options.replicas) : undefined;
-    if (etcd) clusters.push(etcd);
-    const figures: Figure[] = [];
-    for (const inFlight of options.inFlight.split(',').map(wholeNumber)) {
-      const runs: { ours: Measured; etcd: Measured | undefined }[] = [];
-      for (const cluster of clusters) await load(cluster, options, Math.min(inFlight * 100, WARM_UP), inFlight);
-      for (let round = 0; round < ROUNDS; round++) {
-        const count = Infinity;
-        runs.push({ ours: await load(ours, options, count, inFlight), etcd: etcd && (await load(etcd, options, count, inFlight)) });
+  return inTemporaryDirectory(options.dir, async (dir) => {
+    const clusters: PerfCluster[] = [];
+    try {
+      const ours = await RdbCluster.start(dir, options.replicas);
+      clusters.push(ours);
+      const etcd = options.reference ? await EtcdCluster.start(dir, options.replicas) : undefined;
+      if (etcd) clusters.push(etcd);
+      const figures: Figure[] = [];
+      for (const inFlight of options.inFlight.split(',').map(wholeNumber)) {
+        const runs: { ours: Measured; etcd: Measured | undefined }[] = [];
+        for (const cluster of clusters) await load(cluster, options, Math.min(inFlight * 100, WARM_UP), inFlight);
+        for (let round = 0; round < ROUNDS; round++) {
+          const count = Infinity;
+          runs.push({ ours: await load(ours, options, count, inFlight), etcd: etcd && (await load(etcd, options, count, inFlight)) });
+        }
+        figures.push(figureOf(options, inFlight, runs));
       }
-      figures.push(figureOf(options, inFlight, runs));
+      return figures;
+    } finally {
+      for (const cluster of clusters) await cluster.stop();
     }
-    return figures;
-  } finally {
-    for (const cluster of clusters) await cluster.stop();
-    await rm(dir, { recursive: true, force: true });
-  }
+  });
 }
 
 function load(cluster: PerfCluster, { size, seconds }: RdbPerfOptions, count: number, inFlight: number): Promise<Measured> {
@@ -93,7 +93,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   const options = rdbPerfProgram()
     .parse([...argv])
     .opts<RdbPerfOptions>();
-  const reference = options.reference && EtcdCluster.isInstalled();
+  const reference = options.reference && isInstalled('etcd');
   if (options.reference && !reference) process.stderr.write('rdb_perf: etcd is not installed (Debian: etcd-server); measured without it\n');
   printFigures(await runRdbPerf({ ...options, reference }), options.json === true);
 }

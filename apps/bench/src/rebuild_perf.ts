@@ -1,6 +1,4 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir, userInfo } from 'node:os';
-import { join } from 'node:path';
 
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
 import {
@@ -14,14 +12,15 @@ import {
   tierBytesOfShare,
   type PoolInfo,
 } from '@daos/control';
-import { POOL_LABEL, LocalSystem } from '@daos/local-app';
+import { POOL_LABEL, type LocalSystem } from '@daos/local-app';
 import { PoolProp } from '@daos/common';
 import { Command, InvalidArgumentError } from 'commander';
 
+import { withTemporarySystem } from './measure/temporary.js';
 import { COPY_REFERENCE, measureCopy } from './references/copy_reference.js';
 import { measure, type Measured } from './measure/latency.js';
-import { printFigures, type Figure } from './measure/report.js';
-import { byteCount, wholeNumber } from './measure/size_option.js';
+import { printFigures, type Figure, ratesOf } from './measure/report.js';
+import { byteCount, wholeNumber } from './measure/options.js';
 import { SteadyClients } from './measure/steady_clients.js';
 
 const POOL = 'rebuild_perf';
@@ -162,11 +161,8 @@ async function write(pool: Pool, { objects, records, bytes }: Shape): Promise<Co
 
 /** Runs all measurements on a system of its own. */
 export async function runRebuildPerf(options: RebuildPerfOptions): Promise<Figure[]> {
-  const dir = await mkdtemp(join(options.dir, 'rebuild_perf-'));
-  const system = new LocalSystem({ dir: join(dir, 'system'), engines: RANKS.length, targets: 1 });
   const figures: Figure[] = [];
-  try {
-    await system.start();
+  await withTemporarySystem(options.dir, { engines: RANKS.length, targets: 1 }, async (system, dir) => {
     const bench = await RebuildBench.connect(system);
     for (const bytes of options.size) {
       const objects = Math.max(1, Math.min(options.objects, Math.trunc(options.bytes / bytes)));
@@ -181,10 +177,7 @@ export async function runRebuildPerf(options: RebuildPerfOptions): Promise<Figur
     }
     figures.push(...(await besideClients(bench, options)));
     await bench.close();
-  } finally {
-    await system.stop();
-    await rm(dir, { recursive: true, force: true });
-  }
+  });
   return figures;
 }
 
@@ -196,13 +189,10 @@ async function besideClients(bench: RebuildBench, { size, bytes, objects }: Rebu
   return [clientFigure('before a rebuild', before), clientFigure('while it runs', during)];
 }
 
-function clientFigure(when: string, { operations, seconds, latency }: Measured): Figure {
+function clientFigure(when: string, measured: Measured): Figure {
   return {
     name: `put and get of ${CLIENT_BYTES} B, ${CLIENTS} in flight, ${when}`,
-    opsPerSecond: operations / seconds,
-    mbPerSecond: (2 * operations * CLIENT_BYTES) / seconds / 1e6,
-    p50Us: latency.percentile(50),
-    p99Us: latency.percentile(99),
+    ...ratesOf(measured, 2 * CLIENT_BYTES),
   };
 }
 

@@ -1,15 +1,15 @@
 import { randomBytes } from 'node:crypto';
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 
 import { errorMessage, pollUntil, unsignedOption } from '@daos/gurt';
-import Table from 'cli-table3';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { measure } from './measure/latency.js';
+import { isInstalled } from './measure/program.js';
+import { terminalTable } from './measure/table.js';
+import { inTemporaryDirectory } from './measure/temporary.js';
 import { S3Client } from './s3/client.js';
-import { SERVERS, isInstalled, type ServerKind } from './s3/servers.js';
+import { SERVERS, type ServerKind } from './s3/servers.js';
 
 const IN_FLIGHT = 16;
 const BUCKET = 'bench';
@@ -69,8 +69,7 @@ async function createBucket(client: S3Client): Promise<void> {
 }
 
 async function measureServer(kind: ServerKind, options: S3PerfOptions): Promise<Rates> {
-  const dir = await mkdtemp(join(options.dir, 's3_perf-'));
-  try {
+  return inTemporaryDirectory(options.dir, async (dir) => {
     const server = await kind.start(dir, options.targets);
     const client = new S3Client(server.port, server.credentials);
     try {
@@ -80,9 +79,7 @@ async function measureServer(kind: ServerKind, options: S3PerfOptions): Promise<
       client.close();
       await server.stop();
     }
-  } finally {
-    await rm(dir, { recursive: true, force: true });
-  }
+  });
 }
 
 /** The program: parses arguments, runs, prints. */
@@ -101,8 +98,8 @@ export async function main(argv: readonly string[]): Promise<void> {
     .opts<S3PerfOptions>();
   const rows: Record<string, string | number>[] = [];
   for (const [server, kind] of Object.entries(SERVERS).filter(([name]) => options.servers.includes(name))) {
-    if (!isInstalled(kind)) {
-      process.stderr.write(`${server} is left out: ${kind.program ?? server} is not on the PATH\n`);
+    if (kind.program !== undefined && !isInstalled(kind.program)) {
+      process.stderr.write(`${server} is left out: ${kind.program} is not on the PATH\n`);
       continue;
     }
     try {
@@ -113,7 +110,7 @@ export async function main(argv: readonly string[]): Promise<void> {
       process.exitCode = 1;
     }
   }
-  const table = new Table({ head: Object.keys(rows[0] ?? {}), style: { head: [], border: [] } });
+  const table = terminalTable(Object.keys(rows[0] ?? {}));
   table.push(...rows.map((row) => Object.values(row)));
   process.stdout.write(`${options.json ? rows.map((row) => JSON.stringify(row)).join('\n') : table.toString()}\n`);
 }

@@ -1,13 +1,13 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
-import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Container, type KvObject, type Pool } from '@daos/client';
 import { ControlClient, loadControlConfig, systemQuery } from '@daos/control';
-import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '@daos/local-app';
-import Table from 'cli-table3';
+import { CONTAINER_LABEL, type LocalSystem, POOL_LABEL } from '@daos/local-app';
 import { Command, InvalidArgumentError, Option } from 'commander';
+
+import { terminalTable } from './measure/table.js';
+import { withTemporarySystem } from './measure/temporary.js';
 
 const SERVERS = 5;
 const CLASSES = ['RP_2GX', 'EC_2P1GX'];
@@ -100,19 +100,13 @@ async function victimOf(system: LocalSystem, pool: Pool, isLeader: boolean): Pro
 }
 
 async function measureFault(fault: string, { dir: parent, env, mixed, leader = false }: StallPerfOptions): Promise<Stall[]> {
-  const dir = await mkdtemp(join(parent, 'stall_perf-'));
-  const system = new LocalSystem({ dir: join(dir, 'system'), servers: SERVERS, targets: 1, engineEnv: env });
-  try {
-    await system.start();
+  return withTemporarySystem(parent, { servers: SERVERS, targets: 1, engineEnv: env }, async (system) => {
     await using daos = await daosInit({ agentDir: system.agentDir });
     const pool = await daos.poolConnect(POOL_LABEL);
     if (!mixed) await pool.contDestroy(CONTAINER_LABEL);
     await pool.contCreate({ label: 'stalls', props: { rd_fac: '1', rd_lvl: '1' } });
     return await measureOn(await pool.contOpen('stalls', { mode: 'rw' }), fault, system, await victimOf(system, pool, leader));
-  } finally {
-    await system.stop();
-    await rm(dir, { recursive: true, force: true });
-  }
+  });
 }
 
 function withVariable(text: string, env: StallPerfOptions['env']): StallPerfOptions['env'] {
@@ -138,7 +132,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     .opts<StallPerfOptions>();
   const stalls: Stall[] = [];
   for (const fault of options.faults) stalls.push(...(await measureFault(fault, options)));
-  const table = new Table({ head: ['fault', 'class', 'longest read (s)', 'longest write (s)'], style: { head: [], border: [] } });
+  const table = terminalTable(['fault', 'class', 'longest read (s)', 'longest write (s)'], [0, 1]);
   table.push(...stalls.map((stall) => [stall.fault, stall.class, stall.read_seconds, stall.write_seconds]));
   process.stdout.write(`${options.json ? stalls.map((stall) => JSON.stringify(stall)).join('\n') : table.toString()}\n`);
 }

@@ -1,4 +1,3 @@
-import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -7,10 +6,11 @@ import { vosPoolCreate, vosPoolOpen } from '@daos/vos';
 import { Command, Option } from 'commander';
 
 import type { MeasuredInTurns } from './measure/in_turns.js';
+import { inTemporaryDirectory } from './measure/temporary.js';
 import type { LmdbWriters } from './references/lmdb_reference.js';
 import { parseCommands, type PerfCommand } from './measure/perf_command.js';
-import { printFigures, type Figure } from './measure/report.js';
-import { byteCount, wholeNumber } from './measure/size_option.js';
+import { printFigures, type Figure, ratesOf } from './measure/report.js';
+import { byteCount, wholeNumber } from './measure/options.js';
 import { openVosReference, type VosReference } from './references/vos_reference.js';
 import { VosWorkload, isWrite, type VosWorkloadOptions } from './vos_workload.js';
 
@@ -33,8 +33,7 @@ interface VosPerfOptions extends VosWorkloadOptions {
 export async function runVosPerf(options: VosPerfOptions): Promise<Figure[]> {
   const commands = parseCommands(options.run, COMMANDS, Object.values(WORDS).flat());
   for (const command of commands) checkCommand(command);
-  const dir = await mkdtemp(join(options.dir, 'vos_perf-'));
-  try {
+  return inTemporaryDirectory(options.dir, async (dir) => {
     const uuid = options.pool ?? uuidGenerate();
     await vosPoolCreate({ dir: join(dir, 'pool'), uuid, scmBytes: options.scm, nvmeBytes: options.nvme });
     const pool = await vosPoolOpen({ dir: join(dir, 'pool'), uuid, durability: options.durability });
@@ -62,9 +61,7 @@ export async function runVosPerf(options: VosPerfOptions): Promise<Figure[]> {
     } finally {
       await pool.close();
     }
-  } finally {
-    await rm(dir, { recursive: true, force: true });
-  }
+  });
 }
 
 /** Refuses parameters that would have no effect. */
@@ -85,7 +82,6 @@ function figureOf(command: PerfCommand, options: VosPerfOptions, measured: Measu
     { U: 'update', F: 'fetch', V: 'verify', Q: 'query', I: 'iterate', P: 'punch', A: 'aggregate', D: 'discard', G: 'garbage collection' }[
       letter
     ] ?? letter;
-  const ops = measured.operations / measured.seconds;
   const isData = 'UFV'.includes(letter);
   const kind = options.array ? 'array' : 'single value';
   const { referenceOpsPerSecond } = measured;
@@ -93,10 +89,7 @@ function figureOf(command: PerfCommand, options: VosPerfOptions, measured: Measu
   const isInFlight = 'UP'.includes(letter);
   return {
     name: `vos_perf ${verb} ${options.size} B ${kind}${isInFlight ? `, ${options.inFlight} in flight` : ''}`,
-    opsPerSecond: ops,
-    mbPerSecond: isData ? (ops * options.size) / 1e6 : 0,
-    p50Us: measured.latency.percentile(50),
-    p99Us: measured.latency.percentile(99),
+    ...ratesOf(measured, isData ? options.size : 0),
     ...(reference !== undefined && referenceOpsPerSecond !== undefined ? { reference, referenceOpsPerSecond } : {}),
   };
 }

@@ -5,7 +5,7 @@ import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { JOB_IDS } from '../src/mount/jobs.js';
-import { isInstalled } from '../src/mount/program.js';
+import { isInstalled } from '../src/measure/program.js';
 import { bestOf } from '../src/mount/results.js';
 import { writeSourceTree } from '../src/mount/source_tree.js';
 

@@ -1,6 +1,5 @@
-import Table from 'cli-table3';
-
 import { measure } from '../measure/latency.js';
+import { terminalTable } from '../measure/table.js';
 import { meanCallUs } from './call_meter.js';
 import { EngineStagesMeter } from './engine_stages.js';
 
@@ -73,11 +72,7 @@ export async function breakDown(
 
 export function breakdownTable(columns: readonly BreakdownColumn[]): string {
   const parts = [...new Set(columns.flatMap((column) => Object.keys(column.parts)))];
-  const table = new Table({
-    head: ['mean us', ...columns.map(({ work, phase }) => `${work}\n${phase.replace(', ', '\n')}`)],
-    colAligns: ['left', ...columns.map(() => 'right' as const)],
-    style: { head: [], border: [] },
-  });
+  const table = terminalTable(['mean us', ...columns.map(({ work, phase }) => `${work}\n${phase.replace(', ', '\n')}`)]);
   const shown = (us: number | undefined): string => (us === undefined || us === 0 ? '' : us.toFixed(us < 10 ? 1 : 0));
   for (const part of parts) table.push([part, ...columns.map((column) => shown(column.parts[part]))]);
   return table.toString();

@@ -6,16 +6,14 @@ import type * as client from '@daos/client';
 import type * as dfs from '@daos/dfs';
 
 import { measure } from '../measure/latency.js';
-import type { Figure } from '../measure/report.js';
+import { ratesOf, type Figure } from '../measure/report.js';
 import { WORKLOADS, type Phase } from './workloads.js';
 
 const [checkout = '', name] = process.argv.slice(2);
 const load = (folder: string): Promise<unknown> => import(pathToFileURL(join(checkout, 'packages', folder, 'dist/src/index.js')).href);
 
 async function timed({ name, count, inFlight, bytes, call }: Phase): Promise<Figure> {
-  const { operations, seconds, latency } = await measure(count, inFlight, call);
-  const opsPerSecond = operations / seconds;
-  return { name, opsPerSecond, mbPerSecond: (opsPerSecond * bytes) / 1e6, p50Us: latency.percentile(50), p99Us: latency.percentile(99) };
+  return { name, ...ratesOf(await measure(count, inFlight, call), bytes) };
 }
 
 async function turn(phases: readonly Phase[]): Promise<void> {

@@ -1,5 +1,6 @@
+import { formatFigure } from '../measure/table.js';
 import { PEER_TITLES, settingsOf, type CostRecord, type PeerName } from './cost_record.js';
-import { comparisonsOf, formatFigure, type Comparison } from './cost_table.js';
+import { comparisonsOf, type Comparison } from './cost_table.js';
 
 /** Lengths in pixels. */
 const MARGIN = 20;

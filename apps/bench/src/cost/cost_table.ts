@@ -1,5 +1,4 @@
-import Table from 'cli-table3';
-
+import { formatFigure, markdownTable, terminalTable } from '../measure/table.js';
 import { REDUNDANCIES, WORKLOADS, type Workload } from './catalog.js';
 import { PEER_TITLES, type CostRecord, type PeerName } from './cost_record.js';
 
@@ -18,13 +17,6 @@ export function comparisonsOf(records: readonly CostRecord[]): Comparison[] {
       return found.length === 0 ? [] : { workload, className, peers: Object.fromEntries(found.map((record) => [record.peer, record])) };
     }),
   );
-}
-
-/** Three significant digits and at most two decimals, but never 0 for a small cost; empty for what was not measured. */
-export function formatFigure(value: number | null | undefined): string {
-  if (typeof value !== 'number' || Number.isNaN(value)) return '';
-  if (value > 0 && value < 0.01) return value.toLocaleString('en-US', { maximumSignificantDigits: 1 });
-  return Number(value.toPrecision(3)).toLocaleString('en-US', { maximumFractionDigits: 2 });
 }
 
 interface Column {
@@ -49,11 +41,7 @@ const COLUMNS: readonly Column[] = [
 /** For the terminal: every figure, and one line per peer. */
 export function costTable(records: readonly CostRecord[]): string {
   const figures = ['Per second', 'DAOS / peer', ...COLUMNS.map(({ title }) => title)].map((title) => title.replace(' ', '\n'));
-  const table = new Table({
-    head: ['Operation', 'Class', 'Peer', ...figures],
-    colAligns: ['left', 'left', 'left', ...figures.map(() => 'right' as const)],
-    style: { head: [], border: [], compact: true },
-  });
+  const table = terminalTable(['Operation', 'Class', 'Peer', ...figures], [0, 1, 2]);
   for (const { workload, className, peers } of comparisonsOf(records)) {
     for (const record of Object.values(peers)) {
       const ratio = record === peers.daos ? null : ratioOf(peers.daos, record);
@@ -74,8 +62,7 @@ export function costMarkdown(records: readonly CostRecord[]): string {
     ...[daos?.ops_per_s, rados?.ops_per_s, ratioOf(daos, rados), disk?.ops_per_s].map(formatFigure),
     ...columns.map(({ of }) => withPeer(formatFigure(daos && of(daos)), formatFigure(rados && of(rados)))),
   ]);
-  const line = (cells: readonly string[]): string => `| ${cells.join(' | ')} |`;
-  return [line(['Operation', 'Class', ...figures]), `|---|---|${'--:|'.repeat(figures.length)}`, ...rows.map(line)].join('\n');
+  return markdownTable(['Operation', 'Class', ...figures], rows, [0, 1]);
 }
 
 function withPeer(own: string, peer: string): string {

@@ -5,7 +5,7 @@ import { pollUntil } from '@daos/gurt';
 
 import { sumOf } from '../measure/host_counters.js';
 import { workingSetOf, type Redundancy, type Workload } from './catalog.js';
-import { CephCluster, type PerfDump } from './ceph_cluster.js';
+import { CephCluster, type PerfDump } from '../references/ceph_cluster.js';
 import { kernelCounters, untilIdle, type Counters, type Measurement, type Peer, type PeerOptions } from './peer.js';
 
 const MODES: Partial<Record<Workload['kind'], 'write' | 'rand'>> = { write: 'write', put: 'write', read: 'rand', get: 'rand' };

@@ -1,9 +1,7 @@
 import { join } from 'node:path';
 
-import { LocalSystem } from '@daos/local-app';
-
 import { sumOf } from '../measure/host_counters.js';
-import { inTemporaryDirectory } from '../mount/places.js';
+import { inTemporaryDirectory, withSystem } from '../measure/temporary.js';
 import type { Operation, Run } from './operations.js';
 import { Probes, type Stop, type Tally } from './probes.js';
 
@@ -58,23 +56,15 @@ export function countOperation(operation: Operation, settings: CountSettings): P
       Probes,
       Probes,
     ];
-    const withSystem = async (engineEnv: Probes['env'], work: (system: LocalSystem) => Promise<void> | undefined): Promise<void> => {
-      const system = new LocalSystem({ dir: join(directory, 'system'), engines: operation.engines, targets: 1, engineEnv });
-      await system.start();
-      try {
-        await work(system);
-      } finally {
-        await system.stop();
-      }
-    };
+    const options = { dir: join(directory, 'system'), engines: operation.engines, targets: 1 };
     const { prepare, use } = operation;
     const { filesProgram } = settings;
     if (prepare)
-      await withSystem({}, (system) =>
+      await withSystem(options, (system) =>
         prepare({ system, directory, filesProgram }, warmUp + (PHASES + REPEATS) * calls + 2 * REPEATS * REPEAT_CALLS_MAX),
       );
     let record: CountRecord | undefined;
-    await withSystem(engines.env, (system) =>
+    await withSystem({ ...options, engineEnv: engines.env }, (system) =>
       use({ system, directory, filesProgram }, client, async (run) => {
         record = await countPhases(operation, [client, engines], run, { ...settings, calls, warmUp });
       }),

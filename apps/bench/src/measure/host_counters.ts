@@ -7,6 +7,14 @@ const PROCESS_FIELD = { majorFaults: 9, userTicks: 11, systemTicks: 12 };
 /** Fields of a block device's `stat`, see Documentation/block/stat.rst of Linux. */
 const DEVICE_FIELD = { writtenSectors: 6, flushes: 15 };
 const SECTOR_BYTES = 512;
+/** Columns of /proc/stat: user, nice, system, irq and softirq. */
+const BUSY_COLUMNS = [1, 2, 3, 6, 7];
+
+/** CPU time of the whole host so far. */
+export function hostCpuSeconds(): number {
+  const columns = readFileSync('/proc/stat', 'utf8').split(/\s+/);
+  return sumOf(BUSY_COLUMNS, (column) => Number(columns[column])) / TICKS_PER_SECOND;
+}
 
 /** User and system CPU time of all threads of the processes so far. */
 export function cpuSecondsOf(pids: readonly number[]): number {
@@ -33,8 +41,8 @@ export function majorFaultsOf(pids: readonly number[]): number {
   return sumOf(pids, (pid) => Number(statFields(pid)[PROCESS_FIELD.majorFaults]));
 }
 
-/** Resident memory of the processes: `RssAnon` is their own, and `RssFile` is mapped page cache, which the kernel can reclaim. */
-export function residentBytesOf(pids: readonly number[], kind: 'RssAnon' | 'RssFile'): number {
+/** Resident memory of the processes: `RssAnon` is their own, `RssFile` is mapped page cache, and `VmHWM` is the peak of both. */
+export function residentBytesOf(pids: readonly number[], kind: 'RssAnon' | 'RssFile' | 'VmHWM'): number {
   return sumOf(pids, (pid) => procField(pid, 'status', kind) * 1024);
 }
 

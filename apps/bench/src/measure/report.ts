@@ -1,4 +1,5 @@
-import Table from 'cli-table3';
+import type { Measured } from './latency.js';
+import { terminalTable, thousands } from './table.js';
 
 /** One measured figure, beside a reference measured in the same run: the ratio is what counts on a noisy machine. */
 export interface Figure {
@@ -10,6 +11,12 @@ export interface Figure {
   /** What the reference is; absent when none was measured. */
   readonly reference?: string;
   readonly referenceOpsPerSecond?: number;
+}
+
+/** The rates and latencies of operations that transfer `bytes` each. */
+export function ratesOf({ operations, seconds, latency }: Measured, bytes = 0): Omit<Figure, 'name'> {
+  const opsPerSecond = operations / seconds;
+  return { opsPerSecond, mbPerSecond: (opsPerSecond * bytes) / 1e6, p50Us: latency.percentile(50), p99Us: latency.percentile(99) };
 }
 
 /** The figure as one JSON line. */
@@ -37,11 +44,10 @@ export function figureTable(
   figures: readonly Figure[],
   extra?: { readonly title: string; readonly of: (figure: Figure) => string },
 ): string {
-  const table = new Table({
-    head: ['what', 'ops/s', 'MB/s', 'p50 us', 'p99 us', 'reference', 'ref. ops/s', 'ratio', ...(extra ? [extra.title] : [])],
-    colAligns: ['left', 'right', 'right', 'right', 'right', 'left', 'right', 'right', ...(extra ? (['right'] as const) : [])],
-    style: { head: [], border: [] },
-  });
+  const table = terminalTable(
+    ['what', 'ops/s', 'MB/s', 'p50 us', 'p99 us', 'reference', 'ref. ops/s', 'ratio', ...(extra ? [extra.title] : [])],
+    [0, 5],
+  );
   for (const figure of figures) {
     table.push([
       figure.name,
@@ -62,10 +68,6 @@ export function figureTable(
 export function printFigures(figures: readonly Figure[], json: boolean): void {
   if (json) for (const figure of figures) process.stdout.write(`${figureJson(figure)}\n`);
   else process.stdout.write(`${figureTable(figures)}\n`);
-}
-
-function thousands(value: number): string {
-  return Math.round(value).toLocaleString('en-US');
 }
 
 function round(value: number): number {

@@ -4,7 +4,7 @@ import { errorMessage } from '@daos/gurt';
 
 import { mountJobs, TREE, type Job, type JobId, type JobSizes } from './jobs.js';
 import type { Place, Workspace } from './places.js';
-import { isInstalled, runPrograms, type Limits } from './program.js';
+import { isInstalled, runPrograms, type Limits } from '../measure/program.js';
 import { bestOf, type Outcome, type Result } from './results.js';
 import { writeSourceTree } from './source_tree.js';
 import { usageOf } from './usage.js';

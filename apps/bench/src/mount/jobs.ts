@@ -1,6 +1,7 @@
 import { join } from 'node:path';
 
-import type { CommandLine } from './program.js';
+import type { CommandLine } from '../measure/program.js';
+import { thousands } from '../measure/table.js';
 
 export const JOB_IDS = [
   'tar',
@@ -157,8 +158,4 @@ function largeFileJobs({ fileMib, reads }: JobSizes): Job[] {
       commands: fio('--rw=randwrite', ...random, '--end_fsync=1'),
     },
   ];
-}
-
-function thousands(value: number): string {
-  return value.toLocaleString('en-US');
 }

@@ -1,10 +1,12 @@
 import { spawn, spawnSync } from 'node:child_process';
-import { mkdir, mkdtemp, rm } from 'node:fs/promises';
+import { mkdir } from 'node:fs/promises';
 import { basename, join } from 'node:path';
 
 import { daosInit } from '@daos/client';
 import { dfsContCreate } from '@daos/dfs';
-import { LocalSystem, POOL_LABEL } from '@daos/local-app';
+import { type LocalSystem, POOL_LABEL } from '@daos/local-app';
+
+import { inTemporaryDirectory, withTemporarySystem } from '../measure/temporary.js';
 
 const CONTAINER = 'mount_perf';
 const MOUNT_TIMEOUT_MS = 60_000;
@@ -42,29 +44,14 @@ export function dfusePlace(flags: readonly string[], parent: string, rdFac: numb
   return {
     name: ['dfuse', ...flags].join(' '),
     use: (work) =>
-      inTemporaryDirectory(parent, async (root) => {
-        const system = new LocalSystem({ dir: join(root, 'system'), engines: rdFac + 1, targets });
-        await system.start();
-        try {
-          await createContainer(system, rdFac);
-          let mounts = 0;
-          const onNewMount = <T>(use: (workspace: Workspace) => Promise<T>): Promise<T> =>
-            whileMounted(system, { directory: join(root, `mount${++mounts}`), container: CONTAINER, flags }, use);
-          await onNewMount((first) => work({ ...first, onSecondClient: onNewMount }));
-        } finally {
-          await system.stop();
-        }
+      withTemporarySystem(parent, { engines: rdFac + 1, targets }, async (system, root) => {
+        await createContainer(system, rdFac);
+        let mounts = 0;
+        const onNewMount = <T>(use: (workspace: Workspace) => Promise<T>): Promise<T> =>
+          whileMounted(system, { directory: join(root, `mount${++mounts}`), container: CONTAINER, flags }, use);
+        await onNewMount((first) => work({ ...first, onSecondClient: onNewMount }));
       }),
   };
-}
-
-export async function inTemporaryDirectory<T>(parent: string, work: (directory: string) => Promise<T>): Promise<T> {
-  const directory = await mkdtemp(join(parent, 'bench-'));
-  try {
-    return await work(directory);
-  } finally {
-    await rm(directory, { recursive: true, force: true });
-  }
 }
 
 async function createContainer(system: LocalSystem, rdFac: number): Promise<void> {

@@ -1,5 +1,4 @@
-import Table from 'cli-table3';
-
+import { terminalTable } from '../measure/table.js';
 import type { Job } from './jobs.js';
 import type { Usage } from './usage.js';
 
@@ -20,11 +19,7 @@ export function bestOf(a: Outcome, b: Outcome): Outcome {
 }
 
 export function resultTable(results: readonly Result[]): string {
-  const table = new Table({
-    head: ['job', 'where', 'seconds', 'CPU seconds', 'dfuse peak MB'],
-    colAligns: ['left', 'left', 'right', 'right', 'right'],
-    style: { head: [], border: [], compact: true },
-  });
+  const table = terminalTable(['job', 'where', 'seconds', 'CPU seconds', 'dfuse peak MB'], [0, 1]);
   for (const [i, { job, place, outcome }] of results.entries()) {
     const figures =
       outcome.status === 'ok'

@@ -1,7 +1,9 @@
 import { spawn } from 'node:child_process';
-import { mkdtemp, open, rm } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
+
+import { inTemporaryDirectory } from '../measure/temporary.js';
 
 export const COPY_REFERENCE = 'plain copy between two processes, durable every 4 MiB';
 const FLUSH_BYTES = 4 * 1024 * 1024;
@@ -9,8 +11,7 @@ const SOURCE = fileURLToPath(new URL('./copy_source.js', import.meta.url));
 
 /** Seconds that it takes to bring so many bytes from another process to a file; `dir` is where both files are. */
 export async function measureCopy(bytes: number, dir: string): Promise<number> {
-  const work = await mkdtemp(join(dir, 'copy-'));
-  try {
+  return inTemporaryDirectory(dir, async (work) => {
     const from = await open(join(work, 'from'), 'w');
     const block = Buffer.alloc(FLUSH_BYTES, 'v');
     for (let left = bytes; left > 0; left -= block.length) await from.write(block, 0, Math.min(left, block.length));
@@ -31,7 +32,5 @@ export async function measureCopy(bytes: number, dir: string): Promise<number> {
     await into.datasync();
     await into.close();
     return (performance.now() - (startMs ?? 0)) / 1000;
-  } finally {
-    await rm(work, { recursive: true, force: true });
-  }
+  });
 }

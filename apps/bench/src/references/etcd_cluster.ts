@@ -1,4 +1,4 @@
-import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
+import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -17,10 +17,6 @@ export class EtcdCluster implements PerfCluster {
     private readonly processes: readonly ChildProcess[],
     private readonly client: Client,
   ) {}
-
-  static isInstalled(): boolean {
-    return spawnSync('etcd', ['--version']).status === 0;
-  }
 
   static async start(dir: string, memberCount: number): Promise<EtcdCluster> {
     const port = await findFreePorts(2 * memberCount);

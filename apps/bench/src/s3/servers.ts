@@ -2,7 +2,6 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { existsSync } from 'node:fs';
 import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
@@ -30,10 +29,6 @@ export const SERVERS: Readonly<Record<string, ServerKind>> = {
   minio: { program: 'minio', flushes: 'files, not directories', start: startMinio },
   seaweedfs: { program: 'weed', flushes: 'no', start: startSeaweed },
 };
-
-export function isInstalled({ program }: ServerKind): boolean {
-  return program === undefined || (process.env['PATH'] ?? '').split(':').some((directory) => existsSync(join(directory, program)));
-}
 
 async function startDaos(dir: string, targets: number): Promise<RunningServer> {
   const system = new LocalSystem({ dir, targets, size: POOL_BYTES });

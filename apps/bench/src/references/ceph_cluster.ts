@@ -8,7 +8,7 @@ import { promisify } from 'node:util';
 
 import { PortClaims } from '@daos/gurt';
 
-import { PLACEMENT_GROUPS, type Redundancy } from './catalog.js';
+import { PLACEMENT_GROUPS, type Redundancy } from '../cost/catalog.js';
 
 export const CEPH_PROGRAMS = ['ceph', 'ceph-mon', 'ceph-osd', 'monmaptool', 'rados'];
 
