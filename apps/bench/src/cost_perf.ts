@@ -22,7 +22,7 @@ interface PeerKind {
   readonly create: (options: PeerOptions) => Peer;
 }
 
-const PEERS: readonly PeerKind[] = [
+export const PEERS: readonly PeerKind[] = [
   { name: 'daos', programs: [], create: (options) => new DaosPeer(options) },
   { name: 'rados', programs: CEPH_PROGRAMS, create: (options) => new RadosPeer(options) },
   { name: 'disk', programs: [], create: (options) => new DiskPeer(options) },

@@ -1,14 +1,12 @@
-import { statSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { resolve } from 'node:path';
 
 import { Command } from 'commander';
 
 import { withInterruption } from './measure/interruption.js';
-import { scaledCount, wholeNumber, atMost, listOf } from './measure/options.js';
+import { scaledCount, wholeNumber, atMost, listOf, existingDirectory } from './measure/options.js';
 import { inTemporaryDirectory } from './measure/temporary.js';
 import { runBenchmark } from './mount/benchmark.js';
-import { JOB_IDS, type JobId, type JobSizes } from './mount/jobs.js';
+import { JOB_IDS, JOB_SIZES, PARALLEL_JOB_IDS, SERIAL_JOB_IDS, type JobId, type JobSizes } from './mount/job.js';
 import { dfusePlace, directoryPlace, type Place } from './mount/places.js';
 import { resultJson, resultTable, type Result } from './mount/results.js';
 
@@ -35,11 +33,14 @@ export async function main(argv: readonly string[]): Promise<void> {
   const program = new Command('mount_perf')
     .description('Times everyday jobs on a dfuse mount of a temporary system, on the local disk and on other mounted file systems.')
     .argument('[directories...]', 'other file systems to compare with; the jobs run in a temporary subdirectory of each')
-    .option('--jobs <list>', 'comma-separated jobs to report', listOf(JOB_IDS), [...JOB_IDS])
+    .option('--jobs <list>', `comma-separated jobs to report; the parallel ones are ${PARALLEL_JOB_IDS.join(',')}`, listOf(JOB_IDS), [
+      ...SERIAL_JOB_IDS,
+    ])
     .option('--places <list>', 'comma-separated: dfuse in default mode, dfuse --async, the local disk', listOf(PLACE_IDS), [...PLACE_IDS])
-    .option('--files <n>', 'number of small files for tar and git', wholeNumber, 3000)
-    .option('--file-mib <n>', 'size of the file that is written and read', wholeNumber, 512)
-    .option('--reads <n>', 'number of random 4 KiB reads and of random 4 KiB writes', wholeNumber, 5000)
+    .option('--files <n>', 'number of small files for tar and git', wholeNumber, JOB_SIZES.files)
+    .option('--file-mib <n>', 'size of the file that is written and read', wholeNumber, JOB_SIZES.fileMib)
+    .option('--reads <n>', 'number of random 4 KiB reads and of random 4 KiB writes', wholeNumber, JOB_SIZES.reads)
+    .option('--commits <n>', 'number of SQLite transactions', wholeNumber, JOB_SIZES.commits)
     .option('--rd-fac <n>', 'redundancy factor of the container; the system has n + 1 engines', atMost(RD_FAC_MAX, scaledCount), 0)
     .option('--targets <n>', 'number of targets per engine', wholeNumber, 2)
     .option('--second <directories...>', 'the same directories in a second mount, in their order, for the jobs of a second client')
@@ -75,9 +76,4 @@ async function measure(options: Options, directories: readonly string[]): Promis
       runBenchmark({ ...options, places, inputs, onProgress, timeoutSeconds: options.timeout, signal }),
     ),
   );
-}
-
-function existingDirectory(path: string): string {
-  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`${path} is not a directory; create or mount it first`);
-  return resolve(path);
 }

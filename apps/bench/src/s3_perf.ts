@@ -1,22 +1,12 @@
-import { randomBytes } from 'node:crypto';
 import { tmpdir } from 'node:os';
 
-import { errorMessage, pollUntil, unsignedOption } from '@daos/gurt';
+import { errorMessage, unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
-import { measure } from './measure/latency.js';
 import { isInstalled } from './measure/program.js';
 import { terminalTable } from './measure/table.js';
-import { inTemporaryDirectory } from './measure/temporary.js';
-import { S3Client } from './s3/client.js';
-import { SERVERS, type ServerKind } from './s3/servers.js';
-
-const IN_FLIGHT = 16;
-const BUCKET = 'bench';
-const SMALL_BYTES = 4096;
-const LARGE_BYTES = 16 << 20;
-const LISTINGS = 3;
-const READY_TIMEOUT_MS = 60_000;
+import { SERVERS } from './s3/servers.js';
+import { IN_FLIGHT, runWorkloads, warmUp, withServer } from './s3/workloads.js';
 
 interface S3PerfOptions {
   readonly servers: readonly string[];
@@ -25,61 +15,6 @@ interface S3PerfOptions {
   readonly targets: number;
   readonly dir: string;
   readonly json?: boolean;
-}
-
-/** By workload, with its unit. */
-type Rates = Record<string, number>;
-
-async function runWorkloads(client: S3Client, { small, large }: S3PerfOptions): Promise<Rates> {
-  const data = randomBytes(LARGE_BYTES);
-  const rate = async (count: number, operation: (i: number) => Promise<unknown>): Promise<number> =>
-    count / (await measure(count, IN_FLIGHT, operation)).seconds;
-  const put = (prefix: string, size: number) => (i: number) => client.send('PUT', `/${BUCKET}/${prefix}/${i}`, data.subarray(0, size));
-  const get = (prefix: string, size: number) => async (i: number) => {
-    const { bytes } = await client.send('GET', `/${BUCKET}/${prefix}/${i}`);
-    if (bytes !== size) throw new Error(`${prefix}/${i} has ${bytes} bytes instead of ${size}`);
-  };
-  const list = async (): Promise<void> => {
-    const keys = await client.count(BUCKET, 'small/');
-    if (keys !== small) throw new Error(`the listing has ${keys} keys instead of ${small}`);
-  };
-  // Servers compile code and allocate volumes at first.
-  for (const operation of [put, get]) await rate(Math.ceil(small / 4), operation('warm', SMALL_BYTES));
-  return {
-    'PUT 4 KiB (1/s)': await rate(small, put('small', SMALL_BYTES)),
-    'GET 4 KiB (1/s)': await rate(small, get('small', SMALL_BYTES)),
-    'list (keys/s)': (small * LISTINGS) / (await measure(LISTINGS, 1, list)).seconds,
-    'PUT 16 MiB (MB/s)': ((await rate(large, put('large', LARGE_BYTES))) * LARGE_BYTES) / 1e6,
-    'GET 16 MiB (MB/s)': ((await rate(large, get('large', LARGE_BYTES))) * LARGE_BYTES) / 1e6,
-  };
-}
-
-/** A server that has just started may accept some requests and fail others. */
-async function createBucket(client: S3Client): Promise<void> {
-  let failure: unknown;
-  const put = (i: number): Promise<unknown> => client.send('PUT', `/${BUCKET}/ready/${i}`, randomBytes(SMALL_BYTES));
-  const isReady = async (): Promise<boolean> => {
-    await client.send('PUT', `/${BUCKET}`).catch(() => undefined);
-    return measure(10 * IN_FLIGHT, IN_FLIGHT, put).then(Boolean, (error: unknown) => {
-      failure = error;
-      return false;
-    });
-  };
-  if (!(await pollUntil(isReady, { everyMs: 500, timeoutMs: READY_TIMEOUT_MS }))) throw new Error(`not ready: ${errorMessage(failure)}`);
-}
-
-async function measureServer(kind: ServerKind, options: S3PerfOptions): Promise<Rates> {
-  return inTemporaryDirectory(options.dir, async (dir) => {
-    const server = await kind.start(dir, options.targets);
-    const client = new S3Client(server.port, server.credentials);
-    try {
-      await createBucket(client);
-      return await runWorkloads(client, options);
-    } finally {
-      client.close();
-      await server.stop();
-    }
-  });
 }
 
 /** The program: parses arguments, runs, prints. */
@@ -103,7 +38,11 @@ export async function main(argv: readonly string[]): Promise<void> {
       continue;
     }
     try {
-      const rates = Object.entries(await measureServer(kind, options)).map(([name, value]) => [name, Math.round(value)] as const);
+      const measured = await withServer(kind, options, async (client) => {
+        await warmUp(client, Math.ceil(options.small / 4));
+        return runWorkloads(client, options);
+      });
+      const rates = Object.entries(measured).map(([name, value]) => [name, Math.round(value)] as const);
       rows.push({ server, ...Object.fromEntries(rates), flushes: kind.flushes });
     } catch (error) {
       process.stderr.write(`${server} has failed: ${errorMessage(error)}\n`);

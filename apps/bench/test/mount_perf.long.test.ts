@@ -4,7 +4,7 @@ import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
-import { JOB_IDS } from '../src/mount/jobs.js';
+import { JOB_IDS } from '../src/mount/job.js';
 import { isInstalled } from '../src/measure/program.js';
 import { bestOf } from '../src/mount/results.js';
 import { writeSourceTree } from '../src/mount/source_tree.js';
@@ -38,7 +38,9 @@ describe('mount_perf', () => {
   itIf(['git', 'sqlite3', 'fio'].every(isInstalled))('runs every job in a named directory, and leaves only what was there', () => {
     const other = join(dir, 'other');
     mkdirSync(join(other, 'tree'), { recursive: true });
-    const { status, stdout } = run(['--json', '--places', 'local', other, '--second', other], { GIT_INDEX_FILE: join(other, 'index') });
+    const { status, stdout } = run(['--json', '--places', 'local', '--jobs', JOB_IDS.join(','), other, '--second', other], {
+      GIT_INDEX_FILE: join(other, 'index'),
+    });
     expect(parse(stdout)).toMatchObject(
       JOB_IDS.flatMap((job) =>
         ['local disk', other].map((place) =>

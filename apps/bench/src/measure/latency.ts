@@ -13,6 +13,10 @@ export class LatencyRecorder {
     this.count++;
   }
 
+  addAll(other: LatencyRecorder): void {
+    for (const us of other.samples.subarray(0, other.count)) this.add(us);
+  }
+
   /** Forgets everything. */
   reset(): void {
     this.count = 0;

@@ -1,3 +1,6 @@
+import { statSync } from 'node:fs';
+import { resolve } from 'node:path';
+
 import { parseUnsigned } from '@daos/gurt';
 import { InvalidArgumentError } from 'commander';
 
@@ -55,4 +58,9 @@ export function positiveSeconds(text: string): number {
   const seconds = Number(text);
   if (!(seconds > 0 && seconds <= 3600)) throw new InvalidArgumentError('expected a number of seconds above 0, and at most 3600');
   return seconds;
+}
+
+export function existingDirectory(path: string): string {
+  if (!statSync(path, { throwIfNoEntry: false })?.isDirectory()) throw new Error(`${path} is not a directory; create or mount it first`);
+  return resolve(path);
 }

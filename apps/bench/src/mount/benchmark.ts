@@ -2,11 +2,13 @@ import { join } from 'node:path';
 
 import { errorMessage } from '@daos/gurt';
 
-import { mountJobs, TREE, type Job, type JobId, type JobSizes } from './jobs.js';
-import type { Place, Workspace } from './places.js';
 import { isInstalled, runPrograms, type Limits } from '../measure/program.js';
+import type { Job, JobId, JobSizes } from './job.js';
+import { parallelJobs } from './parallel_jobs.js';
+import type { Place, Workspace } from './places.js';
 import { bestOf, type Outcome, type Result } from './results.js';
-import { writeSourceTree } from './source_tree.js';
+import { serialJobs } from './serial_jobs.js';
+import { TREE, writeSourceTree } from './source_tree.js';
 import { usageOf } from './usage.js';
 
 export interface Plan extends JobSizes, Limits {
@@ -46,9 +48,14 @@ export async function runBenchmark(plan: Plan): Promise<Result[]> {
   );
 }
 
-async function prepareInputs(jobs: readonly Job[], plan: Plan): Promise<void> {
+/** All jobs, in the order in which they run. `inputs` is a local directory that holds the source tree. */
+export function mountJobs(inputs: string, sizes: JobSizes): Job[] {
+  return [...serialJobs(inputs, sizes), ...parallelJobs(inputs, sizes)];
+}
+
+export async function prepareInputs(jobs: readonly Job[], plan: Limits & Pick<Plan, 'inputs' | 'files'>): Promise<void> {
   const commands = jobs.flatMap((job) => (missingProgram(job) ? [] : (job.prepare ?? [])));
-  if (commands.length === 0 && !jobs.some((job) => job.onFirstClient)) return;
+  if (!jobs.some((job) => job.prepare && !missingProgram(job))) return;
   writeSourceTree(join(plan.inputs, TREE), plan.files);
   // Otherwise the first job that flushes the local disk would pay for the inputs.
   await runPrograms([...commands, ['sync', '--file-system', '.']], plan.inputs, plan);
@@ -75,22 +82,28 @@ function whyNotRun(job: Job, earlier: Outcomes): Outcome | undefined {
   return input && input.status !== 'ok' ? { status: input.status, reason: `needs job ${job.after}: ${input.reason}` } : undefined;
 }
 
-async function runJob(job: Job, workspace: Workspace, limits: Limits): Promise<Outcome> {
+export async function runJob(job: Job, first: Workspace, limits: Limits): Promise<Outcome> {
   limits.signal.throwIfAborted();
-  const timed = async ({ directory, dfusePid }: Workspace): Promise<Outcome> => ({
-    status: 'ok',
-    ...(await usageOf(() => runPrograms(job.commands, directory, limits), dfusePid)),
-  });
+  const last = job.clients ? first.second : first;
+  if (!last) return { status: 'skipped', reason: 'no second mount' };
+  const clients = job.clients === 'both' ? [first, last] : [last];
+  const run = async (): Promise<void> => {
+    const programs = clients.flatMap(({ directory }, client) =>
+      (job.together ?? []).filter((_, i) => i % clients.length === client).map((command) => runPrograms([command], directory, limits)),
+    );
+    // None may outlive the job, even if another fails.
+    await Promise.allSettled(programs);
+    await Promise.all(programs);
+    for (const { directory } of clients) await runPrograms(job.commands, directory, limits);
+  };
   try {
-    if (!job.onFirstClient) return await timed(workspace);
-    if (!workspace.onSecondClient) return { status: 'skipped', reason: 'no second mount' };
-    await runPrograms(job.onFirstClient, workspace.directory, limits);
-    return await workspace.onSecondClient(timed);
+    if (job.setUp) await runPrograms(job.setUp, first.directory, limits);
+    return { status: 'ok', ...(await usageOf(run, last.dfusePid)) };
   } catch (error) {
     return { status: 'failed', reason: errorMessage(error) };
   }
 }
 
-function missingProgram({ commands }: Job): string | undefined {
-  return commands.map(([program]) => program).find((program) => !isInstalled(program));
+function missingProgram({ together = [], commands }: Job): string | undefined {
+  return [...together, ...commands].map(([program]) => program).find((program) => !isInstalled(program));
 }

@@ -7,6 +7,7 @@ import { dfsContCreate } from '@daos/dfs';
 import { type LocalSystem, POOL_LABEL } from '@daos/local-app';
 
 import { inTemporaryDirectory, withTemporarySystem } from '../measure/temporary.js';
+import { CephCluster } from '../references/ceph_cluster.js';
 
 const CONTAINER = 'mount_perf';
 const MOUNT_TIMEOUT_MS = 60_000;
@@ -16,8 +17,8 @@ export interface Workspace {
   /** Empty at first. */
   readonly directory: string;
   readonly dfusePid?: number | undefined;
-  /** Provides the same directory through another mount. */
-  readonly onSecondClient?: (<T>(work: (workspace: Workspace) => Promise<T>) => Promise<T>) | undefined;
+  /** The same directory in another mount. */
+  readonly second?: Workspace | undefined;
 }
 
 /** A file system under test. */
@@ -31,7 +32,7 @@ export interface Place {
 export function directoryPlace(name: string, parent: string, second?: string): Place {
   const workspaceAt = (directory: string): Workspace => ({
     directory,
-    onSecondClient: second === undefined ? undefined : (work) => work({ directory: join(second, basename(directory)) }),
+    second: second === undefined ? undefined : { directory: join(second, basename(directory)) },
   });
   return { name, use: (work) => inTemporaryDirectory(parent, (directory) => work(workspaceAt(directory))) };
 }
@@ -49,9 +50,41 @@ export function dfusePlace(flags: readonly string[], parent: string, rdFac: numb
         let mounts = 0;
         const onNewMount = <T>(use: (workspace: Workspace) => Promise<T>): Promise<T> =>
           whileMounted(system, { directory: join(root, `mount${++mounts}`), container: CONTAINER, flags }, use);
-        await onNewMount((first) => work({ ...first, onSecondClient: onNewMount }));
+        await onNewMount((first) => onNewMount((second) => work({ ...first, second })));
       }),
   };
+}
+
+/** Two ceph-fuse mounts of a new cluster under `parent`, with one OSD and one copy. */
+export function cephfsPlace(parent: string, signal: AbortSignal): Place {
+  return {
+    name: 'CephFS',
+    use: (work) =>
+      inTemporaryDirectory(parent, async (root) => {
+        const cluster = new CephCluster(root, signal);
+        const mounts = [join(root, 'mount1'), join(root, 'mount2')] as const;
+        try {
+          await cluster.start(1);
+          await cluster.createFileSystem();
+          for (const directory of mounts) await cluster.mount(directory);
+          await work({ directory: mounts[0], second: { directory: mounts[1] } });
+        } finally {
+          await cluster.stop();
+          for (const directory of mounts) removeStaleMount(directory);
+        }
+      }),
+  };
+}
+
+/** Creates a workspace within another. */
+export async function subdirectoryOf(workspace: Workspace, name: string): Promise<Workspace> {
+  const within = (parent: Workspace): Workspace => ({
+    ...parent,
+    directory: join(parent.directory, name),
+    second: parent.second && within(parent.second),
+  });
+  await mkdir(join(workspace.directory, name));
+  return within(workspace);
 }
 
 async function createContainer(system: LocalSystem, rdFac: number): Promise<void> {

@@ -1,5 +1,5 @@
 import { terminalTable } from '../measure/table.js';
-import type { Job } from './jobs.js';
+import type { Job } from './job.js';
 import type { Usage } from './usage.js';
 
 export type Outcome = ({ readonly status: 'ok' } & Usage) | { readonly status: 'skipped' | 'failed'; readonly reason: string };

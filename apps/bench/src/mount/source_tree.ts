@@ -3,6 +3,8 @@ import { join } from 'node:path';
 
 import { seededRandom, type Random } from '@daos/gurt';
 
+/** Name of the source tree, in the directory of inputs and after extraction. */
+export const TREE = 'tree';
 const SEED = 1;
 const FILES_PER_DIRECTORY = 10;
 const DIRECTORIES_PER_PARENT = 15;
@@ -14,12 +16,17 @@ const SIGMA = 1.2;
 export function writeSourceTree(root: string, files: number): void {
   const random = seededRandom(SEED);
   for (let file = 0; file < files; file++) {
-    const leaf = Math.floor(file / FILES_PER_DIRECTORY);
-    const directory = join(root, `p${Math.floor(leaf / DIRECTORIES_PER_PARENT)}`, `d${leaf}`);
+    const { directory, name } = sourceFileOf(file);
     const bytes = MEDIAN_BYTES * Math.exp(SIGMA * standardNormal(random));
-    mkdirSync(directory, { recursive: true });
-    writeFileSync(join(directory, `f${file % FILES_PER_DIRECTORY}.txt`), random.bytes(Math.floor(bytes / 2)).toString('hex'));
+    mkdirSync(join(root, directory), { recursive: true });
+    writeFileSync(join(root, directory, name), random.bytes(Math.floor(bytes / 2)).toString('hex'));
   }
+}
+
+/** Where a file is in the tree. `leaf` is the number of its directory. */
+export function sourceFileOf(file: number): { leaf: number; directory: string; name: string } {
+  const leaf = Math.floor(file / FILES_PER_DIRECTORY);
+  return { leaf, directory: `p${Math.floor(leaf / DIRECTORIES_PER_PARENT)}/d${leaf}`, name: `f${file % FILES_PER_DIRECTORY}.txt` };
 }
 
 /** The Box-Muller transform. */

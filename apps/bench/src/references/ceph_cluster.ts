@@ -1,18 +1,21 @@
 import { execFile, spawn, type ChildProcess } from 'node:child_process';
 import { randomUUID } from 'node:crypto';
 import { once } from 'node:events';
-import { mkdir, writeFile } from 'node:fs/promises';
+import { mkdir, stat, writeFile } from 'node:fs/promises';
 import { connect } from 'node:net';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
-import { PortClaims } from '@daos/gurt';
+import { PortClaims, pollUntil } from '@daos/gurt';
 
 import { PLACEMENT_GROUPS, type Redundancy } from '../cost/catalog.js';
 
 export const CEPH_PROGRAMS = ['ceph', 'ceph-mon', 'ceph-osd', 'monmaptool', 'rados'];
+export const CEPHFS_PROGRAMS = [...CEPH_PROGRAMS, 'ceph-mds', 'ceph-fuse'];
 
 const COMMAND_TIMEOUT_MS = 180_000;
+const READY = { everyMs: 100, timeoutMs: 60_000 };
+const FILE_SYSTEM_GROUPS = 8;
 const ADMIN_TIMEOUT_MS = 10_000;
 /** Of a sparse file. */
 const OSD_BYTES = 64 * 2 ** 30;
@@ -61,6 +64,26 @@ export class CephCluster {
     await this.run('ceph', ...create, 'erasure', name);
   }
 
+  /** Resolves when its metadata server is active. */
+  async createFileSystem(): Promise<void> {
+    const pools = ['metadata', 'data'];
+    for (const pool of pools) await this.run('ceph', 'osd', 'pool', 'create', pool, `${FILE_SYSTEM_GROUPS}`, `${FILE_SYSTEM_GROUPS}`);
+    await this.run('ceph', 'fs', 'new', 'bench', ...pools);
+    await mkdir(join(this.dir, 'mds.a'));
+    await this.untilReady(
+      this.spawn('ceph-mds', '-f', '-i', 'a'),
+      async () => ((await this.ask('mds.a', 'status')) as { state: string }).state === 'up:active',
+    );
+  }
+
+  /** Creates the mount point. The caller unmounts it. */
+  async mount(directory: string): Promise<void> {
+    await mkdir(directory);
+    const { dev } = await stat(directory);
+    const client = this.spawn('ceph-fuse', '-f', `--admin-socket=${directory}.asok`, directory);
+    await this.untilReady(client, async () => (await stat(directory)).dev !== dev);
+  }
+
   /** Runs a Ceph program on this cluster until it exits. */
   async run(program: string, ...args: string[]): Promise<void> {
     const { env, signal, dir: cwd } = this;
@@ -84,15 +107,30 @@ export class CephCluster {
 
   /** The counters of a daemon or client, such as `osd.0`, from its admin socket. */
   async perfDump(name: string): Promise<PerfDump> {
-    const socket = connect({ path: join(this.dir, `${name}.asok`), signal: AbortSignal.timeout(ADMIN_TIMEOUT_MS) });
-    socket.write(`${JSON.stringify({ prefix: 'perf dump' })}\0`);
-    const reply = Buffer.concat((await socket.toArray()) as Buffer[]);
-    return JSON.parse(reply.subarray(LENGTH_BYTES).toString()) as PerfDump;
+    return (await this.ask(name, 'perf dump')) as PerfDump;
   }
 
   async stop(): Promise<void> {
     await Promise.all(Array.from(this.children, (child) => this.kill(child)));
     await this.ports.release();
+  }
+
+  private async ask(name: string, prefix: string): Promise<unknown> {
+    const socket = connect({ path: join(this.dir, `${name}.asok`), signal: AbortSignal.timeout(ADMIN_TIMEOUT_MS) });
+    socket.write(`${JSON.stringify({ prefix })}\0`);
+    const reply = Buffer.concat((await socket.toArray()) as Buffer[]);
+    return JSON.parse(reply.subarray(LENGTH_BYTES).toString());
+  }
+
+  /** `isReady` may fail while the program starts. */
+  private async untilReady(child: ChildProcess, isReady: () => Promise<boolean>): Promise<void> {
+    const poll = (): Promise<boolean> => {
+      this.signal.throwIfAborted();
+      if (!this.children.has(child))
+        throw new Error(`${child.spawnfile} ended with ${child.exitCode ?? child.signalCode} while it started`);
+      return isReady().catch(() => false);
+    };
+    if (!(await pollUntil(poll, READY))) throw new Error(`${child.spawnfile} was not ready within ${READY.timeoutMs / 1000} s`);
   }
 
   private async startOsd(id: number, uuid: string): Promise<void> {
@@ -122,12 +160,16 @@ admin_socket = ${dir}/$name.asok
 log_file = ${dir}/$name.log
 mon_cluster_log_file = ${dir}/cluster.log
 mon_data = ${dir}/$name
+mds_data = ${dir}/$name
 osd_data = ${dir}/$name
 osd_objectstore = bluestore
 bluestore_block_size = ${OSD_BYTES}
 osd_crush_chooseleaf_type = 0
 osd_pool_default_size = 1
 mon_allow_pool_size_one = true
+
+[mds]
+public_addr = 127.0.0.1
 
 [osd]
 public_addr = 127.0.0.1

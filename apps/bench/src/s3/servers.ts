@@ -24,7 +24,7 @@ export interface ServerKind {
   start(dir: string, targets: number): Promise<RunningServer>;
 }
 
-export const SERVERS: Readonly<Record<string, ServerKind>> = {
+export const SERVERS: Readonly<Record<'daos' | 'minio' | 'seaweedfs', ServerKind>> = {
   daos: { flushes: 'yes', start: startDaos },
   minio: { program: 'minio', flushes: 'files, not directories', start: startMinio },
   seaweedfs: { program: 'weed', flushes: 'no', start: startSeaweed },

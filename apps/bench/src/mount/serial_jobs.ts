@@ -2,58 +2,16 @@ import { join } from 'node:path';
 
 import type { CommandLine } from '../measure/program.js';
 import { thousands } from '../measure/table.js';
+import { BLOCKS_PER_MIB, SYNC, type Job, type JobSizes } from './job.js';
+import { TREE } from './source_tree.js';
 
-export const JOB_IDS = [
-  'tar',
-  'ls',
-  'diff',
-  'rm',
-  'clone',
-  'status',
-  'append',
-  'sqlite',
-  'write',
-  'read',
-  'randread',
-  'randwrite',
-  'ls2',
-  'diff2',
-  'rm2',
-] as const;
-export type JobId = (typeof JOB_IDS)[number];
-
-export interface JobSizes {
-  /** Files in the source tree. */
-  readonly files: number;
-  readonly fileMib: number;
-  /** Random reads, and as many random writes. */
-  readonly reads: number;
-}
-
-export interface Job {
-  readonly id: JobId;
-  readonly name: string;
-  /** The earlier job whose files this one uses. */
-  readonly after?: JobId;
-  /** Run once, in the directory of the source tree, to make the job's input. */
-  readonly prepare?: readonly CommandLine[];
-  /** Run before the job, and not timed. The job itself then runs on a second client, which has not seen these files. */
-  readonly onFirstClient?: readonly CommandLine[];
-  /** What is timed; run in a directory of the file system under test. */
-  readonly commands: readonly CommandLine[];
-}
-
-/** Name of the source tree, in the directory of inputs and after extraction. */
-export const TREE = 'tree';
 const APPENDS = 2000;
-const COMMITS = 300;
-const BLOCKS_PER_MIB = 256;
 /** Automatic maintenance would detach and run during the measurement. */
 const GIT_SETTINGS = ['user.name=mount_perf', 'user.email=mount_perf@localhost', 'gc.auto=0', 'maintenance.auto=false'];
 
-/** All jobs, in the order in which they run. `inputs` is a local directory that holds the source tree. */
-export function mountJobs(inputs: string, sizes: JobSizes): Job[] {
-  return [...treeJobs(inputs, sizes), ...gitJobs(inputs), ...smallWriteJobs(), ...largeFileJobs(sizes), ...secondClientJobs(inputs)];
+/** The jobs that run one program at a time. */
+export function serialJobs(inputs: string, sizes: JobSizes): Job[] {
+  return [...treeJobs(inputs, sizes), ...gitJobs(inputs), ...smallWriteJobs(sizes), ...largeFileJobs(sizes), ...secondClientJobs(inputs)];
 }
 
 function treeJobs(inputs: string, { files }: JobSizes): Job[] {
@@ -63,12 +21,7 @@ function treeJobs(inputs: string, { files }: JobSizes): Job[] {
       id: 'tar',
       name: `tar x, ${thousands(files)} files`,
       prepare: [['tar', '-cf', archive, TREE]],
-      // FUSE does not forward syncfs(2) to the file system, but it does forward fsync(2) of a directory.
-      commands: [
-        ['tar', '-xf', archive],
-        ['sync', '.'],
-        ['sync', '--file-system', '.'],
-      ],
+      commands: [['tar', '-xf', archive], ...SYNC],
     },
     { id: 'ls', name: 'ls -lR', after: 'tar', commands: [['ls', '-lR', TREE]] },
     { id: 'diff', name: 'diff -r', after: 'tar', commands: [['diff', '-r', join(inputs, TREE), TREE]] },
@@ -76,22 +29,14 @@ function treeJobs(inputs: string, { files }: JobSizes): Job[] {
   ];
 }
 
-/** Each has a tree of its own, whose leases the first client still holds. */
+/** Each reader has a tree of its own, whose leases the first client still holds. */
 function secondClientJobs(inputs: string): Job[] {
-  const job = (id: JobId, name: string, command: CommandLine): Job => ({
-    id,
-    name: `second client: ${name}`,
-    onFirstClient: [
-      ['cp', '-r', join(inputs, TREE), id],
-      ['sync', '.'],
-      ['sync', '--file-system', '.'],
-    ],
-    commands: [[...command, id]],
-  });
+  const source = join(inputs, TREE);
+  const onCopy = (copy: string): Partial<Job> => ({ clients: 'second', prepare: [], setUp: [['cp', '-r', source, copy], ...SYNC] });
   return [
-    job('ls2', 'ls -lR', ['ls', '-lR']),
-    job('diff2', 'diff -r', ['diff', '-r', join(inputs, TREE)]),
-    job('rm2', 'rm -r', ['rm', '-r']),
+    { ...onCopy('listed'), id: 'ls2', name: 'second client: ls -lR', commands: [['ls', '-lR', 'listed']] },
+    { ...onCopy('compared'), id: 'diff2', name: 'second client: diff -r', commands: [['diff', '-r', source, 'compared']] },
+    { id: 'rm2', name: 'second client: rm -r', after: 'ls2', clients: 'second', commands: [['rm', '-r', 'listed']] },
   ];
 }
 
@@ -116,9 +61,9 @@ function gitJobs(inputs: string): Job[] {
   ];
 }
 
-function smallWriteJobs(): Job[] {
+function smallWriteJobs({ commits }: JobSizes): Job[] {
   const appends = `exec >>log; n=0; while [ $((n += 1)) -le ${APPENDS} ]; do echo "line $n"; done`;
-  const inserts = Array.from({ length: COMMITS }, (_, row) => `INSERT INTO t VALUES (${row});`);
+  const inserts = Array.from({ length: commits }, (_, row) => `INSERT INTO t VALUES (${row});`);
   return [
     {
       id: 'append',
@@ -128,7 +73,7 @@ function smallWriteJobs(): Job[] {
         ['sync', 'log'],
       ],
     },
-    { id: 'sqlite', name: `SQLite, ${COMMITS} commits`, commands: [['sqlite3', 'db', `CREATE TABLE t (a); ${inserts.join(' ')}`]] },
+    { id: 'sqlite', name: `SQLite, ${commits} commits`, commands: [['sqlite3', 'db', `CREATE TABLE t (a); ${inserts.join(' ')}`]] },
   ];
 }
 
