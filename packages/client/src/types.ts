@@ -103,6 +103,10 @@ export interface TxOptions {
   readonly session?: 'fenced' | 'leased';
   /** With `session`: the commit may use the space that was granted to the session. */
   readonly isGranted?: boolean;
+  /** @internal With a leased session: no write goes beyond the present bound of its array, so the commit does not read the bounds. */
+  readonly isWithinBounds?: boolean | undefined;
+  /** @internal The commit deposits large values at once, but takes effect only after this resolves. DER_CANCELED if it is false. */
+  readonly turn?: Promise<boolean> | undefined;
 }
 
 /**

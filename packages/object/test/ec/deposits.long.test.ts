@@ -62,6 +62,24 @@ describe('a large erasure-coded write', () => {
     await dcObjVerify(coded);
   });
 
+  it.each([true, false])('is deposited once, before its turn, also with replicas, and is applied if that is %s', async (isWanted) => {
+    const [obj, data] = [system.open('RP_3G1', CELL), randomBytes(4 * CELL)];
+    let decide: (value: boolean) => void = () => undefined;
+    const turn = new Promise<boolean>((resolve) => (decide = resolve));
+    const deposited = new Promise<void>((resolve) => (onCall = () => resolve()));
+    const outcome = dcTxRun(obj.cont, (tx) => write(obj, data, 0, { tx }), { turn }).then(
+      () => 'applied',
+      (error: DaosError) => error.der,
+    );
+    const isStored = async () => (await dcObjFetch(obj, DKEY, [iodOf(0, data.length)]))[0]?.size === 1;
+    await deposited;
+    expect([await isStored(), bytesOf('OBJ_DEPOSIT').length, bytesOf('OBJ_CPD')]).toEqual([false, 3, []]);
+    decide(isWanted);
+    expect(await outcome).toBe(isWanted ? 'applied' : 'CANCELED');
+    expect([bytesOf('OBJ_DEPOSIT').length, bytesOf('OBJ_CPD')]).toEqual([3, isWanted ? [0] : []]);
+    expect(isWanted ? await holds(obj, data) : await isStored()).toBe(isWanted);
+  });
+
   it('takes no extra round trip when it is small', async () => {
     await write(system.open('EC_4P1G1', CELL), randomBytes(4096));
     expect([bytesOf('OBJ_DEPOSIT'), bytesOf('OBJ_CPD')]).toEqual([[], [8192]]);

@@ -25,7 +25,11 @@ interface Use {
 export class TxBounds {
   private readonly uses = new Map<bigint, Use>();
 
-  constructor(private readonly record: TxRecord) {}
+  constructor(
+    private readonly record: TxRecord,
+    /** The stored bounds are known to cover all writes. */
+    private readonly isWithinBounds = false,
+  ) {}
 
   /** Records a modification of a bounded array. */
   add(operation: TxOperation): void {
@@ -64,6 +68,7 @@ export class TxBounds {
         if (isGuessed) record.add(firstBoundExpectation(obj));
         widened.set(punch, obj.groupsWithin(higher(punchedChunk, isGuessed ? FIRST_BOUND : await boundToPunch(obj, options))));
       }
+      if (!punch && this.isWithinBounds) return;
       const bound = punch ? FIRST_BOUND : await fetchBound(obj.reopened(), options);
       if (chunk > bound) record.add(boundUpdate(obj, boundFor(chunk, obj.objectClass.groupCount)));
     });

@@ -226,6 +226,11 @@ export class LeaseSession {
     return this.isSupported && (level <= lease.refusedLevel || this.clock.monotonicMs() >= lease.refusedUntilMs);
   }
 
+  /** Another client has modified the object again. A lease that was just recalled or refused would only be recalled once more. */
+  stillContended(lease: ObjectLease): void {
+    if (!this.mayGet(lease, LeaseLevel.SHARED)) lease.refusedUntilMs = this.clock.monotonicMs() + CONTENDED_MS;
+  }
+
   /**
    * Takes the exclusive lease of an object whose ID the caller has just allocated, without an RPC: the session has registered the ID's low
    * word on its targets. Returns false if one of them does not know that yet.

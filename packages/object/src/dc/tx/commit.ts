@@ -9,6 +9,7 @@ import type { ReplicaRoute } from '../replicas.js';
 import { watchLeader } from '../hedge/liveness.js';
 import { clientIdOf, requestHead, type HeadParts } from '../head.js';
 import {
+  OPERATION_TIMEOUT_MS,
   callRetrying,
   isIdRefused,
   type CallingTx,
@@ -57,8 +58,10 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
   private plan: TxPlan | undefined;
   private readonly undecided = new UndecidedAttempts();
   private isUndecided = false;
-  /** Each try deposits its values: they are erasure-coded and large enough, and no deposit has failed. */
+  /** Each try deposits its values: they are erasure-coded or staged, and large enough, and no deposit has failed. */
   private isDirect: boolean;
+  /** Under which `stage` has deposited the values for the first try. */
+  private stagedHead: ObjHead | undefined;
   /** Leases end with their pool map: a shard may have moved to a target that has never heard of them. */
   private readonly leasedMapVersion: number | undefined;
 
@@ -91,6 +94,20 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
   /** A try was not answered, and nobody could say since what became of it. */
   get mayHaveHappened(): boolean {
     return this.isUndecided;
+  }
+
+  /** Before `send`: deposits large values, and waits for its turn. DER_CANCELED if that is false. */
+  async stage(turn: Promise<boolean>, { timeoutMs = OPERATION_TIMEOUT_MS, signal }: ObjOptions): Promise<void> {
+    try {
+      if (isWorthDepositing(this.data)) {
+        const head = this.head({ shard: this.address().shard, flags: this.sessionFlags, apiFlags: 0, dtiHlc: this.id });
+        await this.deposit(head, timeoutMs, signal);
+        this.stagedHead = head;
+      }
+      if (!(await turn)) throw new DaosError('CANCELED', `${this.subject} was cancelled before it was sent`);
+    } catch (error) {
+      throw this.failed(error);
+    }
   }
 
   /**
@@ -149,7 +166,9 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
 
   /** Sends the values of this try straight to their targets. */
   async deposit(head: ObjHead, leftMs: number, signal: AbortSignal | undefined): Promise<void> {
-    const { cont, encoded, data } = this;
+    const { cont, encoded, data, stagedHead } = this;
+    this.stagedHead = undefined;
+    if (stagedHead?.mapVersion === head.mapVersion && stagedHead.handle === head.handle) return;
     this.isDirect = await depositValues(cont, head, { plan: this.plan as TxPlan, encoded, data }, leftMs, signal);
   }
 

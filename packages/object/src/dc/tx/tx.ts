@@ -36,6 +36,10 @@ export interface TxOptions {
   readonly sessionFlags?: number | undefined;
   /** @internal It is a single modification, which this keeps within the bound of its array. */
   readonly guard?: BoundGuard | undefined;
+  /** @internal With a leased session: no write goes beyond the present bound of its array, so the commit does not read the bounds. */
+  readonly isWithinBounds?: boolean | undefined;
+  /** @internal The commit deposits large values at once, but takes effect only after this resolves. DER_CANCELED if it is false. */
+  readonly turn?: Promise<boolean> | undefined;
 }
 
 /** When everything that belongs to a transaction has to be over, and what ends it earlier. */
@@ -156,7 +160,7 @@ export class DcTx {
     else this.checkWriting(operation.obj);
     if (!isReading(operation)) this.decidedIn ??= this.readIn ?? this.cont.generation?.id;
     if (!operation.obj.isBounded || isReading(operation) || this.options.guard) this.record.add(operation);
-    else (this.bounds ??= new TxBounds(this.record)).add(operation);
+    else (this.bounds ??= new TxBounds(this.record, this.isWithinBounds)).add(operation);
   }
 
   /** What `add` would throw for a modification of this object. */
@@ -226,6 +230,7 @@ export class DcTx {
           const givingWay = heldLeasesOf(this.cont).giveWayTo(modifications);
           if (givingWay) await givingWay;
           this.sent = this.newCommit(modifications, id);
+          if (this.options.turn) await this.sent.stage(this.options.turn, this.limited(options));
         }
         this.commitEpoch = await this.sent.send(this.limited(options));
       }
@@ -272,6 +277,12 @@ export class DcTx {
     if (this.isSending) throw new DaosError('BUSY', 'the transaction is being committed');
     if (this.current !== 'committed' && this.current !== 'committing') this.current = 'aborted';
     this.forget();
+  }
+
+  /** Only a lease keeps other clients from lowering a bound. */
+  private get isWithinBounds(): boolean {
+    const { isWithinBounds = false, sessionFlags = 0 } = this.options;
+    return isWithinBounds && (sessionFlags & ObjFlag.LEASED) !== 0;
   }
 
   private newCommit(modifications: readonly TxOperation[], id: bigint | undefined): TxCommit {
