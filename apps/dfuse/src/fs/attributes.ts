@@ -33,7 +33,10 @@ export class AttributeRequests {
     const { mounted } = this;
     const { vfs } = mounted;
     return [
-      [Opcode.GETATTR, ({ node }) => andThen(vfs.getAttributes(mounted.id(node)), (found) => mounted.attributesReply(found))],
+      [
+        Opcode.GETATTR,
+        ({ node, thread }) => andThen(vfs.getAttributes(mounted.id(node), thread), (found) => mounted.attributesReply(found)),
+      ],
       [Opcode.SETATTR, (request) => this.setAttributes(request)],
       [Opcode.STATFS, async () => spaceReply(await this.space.get(), NAME_BYTES_MAX)],
       [Opcode.GETXATTR, (request) => this.getXattr(request)],

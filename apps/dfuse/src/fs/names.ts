@@ -108,8 +108,9 @@ export class NameRequests {
     const { mounted } = this;
     const parent = mounted.id(request.node);
     const creation = this.creationOf(request, S_IFREG | (mode & 0o7777), umask);
+    const [opening, thread] = [openModeOf(mounted, flags, true), isNamed ? request.thread : 0];
     const attempt = (tries: number): Reply => {
-      const creating = andThen(mounted.vfs.createFile(parent, name, creation, openModeOf(mounted, flags, true)), ({ entry, file }) => [
+      const creating = andThen(mounted.vfs.createFile(parent, name, creation, opening, thread), ({ entry, file }) => [
         mounted.entryReply(request, entry),
         openedReply(mounted, request, file, flags, false),
       ]);

@@ -1,4 +1,4 @@
-import type { FileOp } from '@daos/client';
+import { LeaseLevel, type FileOp } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 import { andThen } from '@daos/gurt';
 
@@ -79,8 +79,11 @@ export class Vfs {
     this.context.cache.release(node);
   }
 
-  getAttributes(id: NodeId): Maybe<Attributes> {
+  /** `thread`: see `createFile`. */
+  getAttributes(id: NodeId, thread = 0): Maybe<Attributes> {
+    const { kernel } = this.context;
     const node = this.node(id);
+    if (kernel.isCreating(node, thread)) return this.counted('STAT', kernel.attributes(node));
     return this.query('STAT', 'stat', (view) => this.attributes(view, node));
   }
 
@@ -124,14 +127,23 @@ export class Vfs {
     });
   }
 
-  /** Creates and opens a regular file. Without a name it has no link until `link` gives it one. EEXIST. */
-  createFile(parent: NodeId, name: Buffer | undefined, creation: Creation, mode: OpenMode): Maybe<{ entry: Entry; file: VfsFile }> {
+  /**
+   * Creates and opens a regular file. Without a name it has no link until `link` gives it one. EEXIST.
+   * `thread`: the ID of a caller that, unless it may cache the attributes, calls `getAttributes` before its `open` returns.
+   */
+  createFile(
+    parent: NodeId,
+    name: Buffer | undefined,
+    creation: Creation,
+    mode: OpenMode,
+    thread = 0,
+  ): Maybe<{ entry: Entry; file: VfsFile }> {
     if (name) checkName(name, 'open');
     return this.change('CREATE', 'open', (view, change) => {
       const created = new Names(this.context, view, change).create(this.node(parent), name, creation);
       if (mode.isSync) change.isDurable = true;
       else change.deferToClose();
-      return () => ({ file: this.opened(created(), mode), entry: this.context.kernel.entry(created(), created().home) });
+      return () => ({ file: this.opened(created(), mode), entry: this.context.kernel.created(created(), thread) });
     });
   }
 
@@ -267,6 +279,8 @@ export class Vfs {
   /** At `close`: stores what was buffered, unless the Vfs is asynchronous. A failure is thrown, and stays for the next `write` or `fsync`. */
   flush(file: VfsFile): Maybe<void> {
     const { node } = file;
+    // In a directory that other clients modify, the next create would have to wait for this commit, with the kernel's lock held.
+    if (file.mode.writes && node.home.holder.lease.level === LeaseLevel.NONE) void this.context.journal.flush(node);
     return andThen(file.mode.writes ? this.publish(node.id) : undefined, () => {
       if (file.newFailure && file.mode.writes) throw file.newFailure.error;
     });
@@ -283,7 +297,7 @@ export class Vfs {
   async fsync(file: VfsFile, isWanted: () => boolean = () => true): Promise<void> {
     const { node } = file;
     await this.context.fence(node);
-    await Promise.all([this.data.flush(node), this.context.journal.preceding()]);
+    await Promise.all([this.context.journal.sync(node), this.context.streams.settled(node)]);
     const { failure } = node;
     if (!failure || !isWanted() || failure === file.reportedFailure || (failure === file.earlierFailure && failure.isReported)) return;
     file.reportedFailure = failure;

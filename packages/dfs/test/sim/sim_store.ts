@@ -205,7 +205,7 @@ export class SimStore implements VfsStore, SessionTransport {
       return this.container.commit(sent);
     };
     return {
-      epoch: await this.put({ writes, reads, fence: commit.isLeased ? 'leased' : 'fenced', space }, apply, Infinity),
+      epoch: await this.put({ writes, reads, fence: commit.isLeased ? 'leased' : 'fenced', space }, apply, Infinity, commit.turn),
       hasKeptTimes: true,
     };
   }
@@ -259,12 +259,14 @@ export class SimStore implements VfsStore, SessionTransport {
     );
   }
 
-  private put<T>(
+  private async put<T>(
     { writes, reads, fence, space }: Pick<Modification, 'writes' | 'reads' | 'fence' | 'space'>,
     apply: () => T,
     timeoutMs = OPERATION_MS,
+    turn?: Promise<boolean>,
   ): Promise<T> {
     const [caller, firstVersion, begunMs] = [this.caller(this.now()), this.mapVersion, this.cluster.simulation.nowMs];
+    if (turn && !(await turn)) throw new DaosError('CANCELED');
     const fenceAt = (mapVersion: number) =>
       !this.hasSession ? undefined : fence === 'leased' && mapVersion !== firstVersion ? 'lost' : fence;
     return this.retrying(

@@ -178,6 +178,7 @@ export class InodeCache {
     const content = added ? merged(added, found) : found;
     const isSame = content.epoch === known.epoch && content.size === known.size;
     if (!isSame) node.hasNewContent = true;
+    if (!isSame && node.directory?.batches.length === 0) this.leases.stillContended(node.directory.lease);
     // Counting is slow, and a program may ask after each of its writes.
     const keepsCount = content.storedBytes === undefined && node.contentAt > 0 && (isSame || node.writerCount > 0);
     node.content = keepsCount ? { ...content, storedBytes: storedAfter(known, content.size - known.size, content.size) } : content;

@@ -20,12 +20,31 @@ const NAMES_CONTENDED_MS = 3000;
  * certain to honor that, so they expire in time even if this process is paused.
  */
 export class KernelCoherence {
+  /** New files whose attributes the kernel may not cache and has not been given again, with the threads that have created them. */
+  private readonly creators = new WeakMap<Node, number>();
+
   constructor(private readonly context: Context) {}
+
+  /** As `entry`, for a file that a thread is creating with `open`. */
+  created(node: Node, thread: number): Entry {
+    const entry = this.entry(node, node.home);
+    if (thread !== 0 && entry.attributesMs === 0) this.creators.set(node, thread);
+    return entry;
+  }
+
+  /**
+   * Whether a request for attributes is the permission check that ends the `open` of a new file. Linux has to ask if it has none cached.
+   * The creation belongs to the same call, so its attributes are recent enough.
+   */
+  isCreating(node: Node, thread: number): boolean {
+    return node.openCount > 0 && this.creators.get(node) === thread;
+  }
 
   attributes(node: Node): Attributes {
     const { cache, options, store } = this.context;
     const { home, lease, state } = node;
     node.hasNewContent = false;
+    this.creators.delete(node);
     const recordMs = state !== 'linked' ? Infinity : home.node === node ? cache.leasedForMs(home.at, home.holder.lease) : 0;
     const leasedMs = Math.min(recordMs, lease ? cache.leasedForMs(node.contentAt, lease) : Infinity);
     // The mtime of a buffered write may still move to that of its commit.

@@ -5,6 +5,7 @@ import type { Dentry, Holder, Node } from '../cache/node.js';
 import type { Generation } from '../generations.js';
 import { Draft } from './draft.js';
 import { Extents } from './extents.js';
+import type { StagedCommit } from './staged_commit.js';
 import type { DentryChange, FileChange, Footprint, NodeChange, RecordChange, Step } from './step.js';
 
 /**
@@ -26,6 +27,11 @@ export class Batch implements Footprint {
   readonly holders = new Map<Holder, boolean>();
   /** Batches whose changes it builds on: it fails with them. */
   readonly needs = new Set<Batch>();
+  /** The files whose `fsync` is waiting for it. */
+  readonly synced: Node[] = [];
+  /** Set when it is sealed. */
+  draft: Draft | undefined;
+  staged: StagedCommit | undefined;
   /** What it has spent of the space grants. */
   readonly debts: SpaceNeeds[] = [];
   /** A lease that it relies on was lost, so the store has to check its conditions. */
@@ -50,6 +56,16 @@ export class Batch implements Footprint {
     readonly generation: Generation,
   ) {
     this.done = new Promise((resolve) => (this.end = resolve));
+  }
+
+  /** Whether its commit sets the mtime of a directory, whatever that was before. */
+  setsMtimeOf({ owner }: Holder): boolean {
+    return !this.isChecked && owner !== undefined && this.draft?.modified.get(owner) === true;
+  }
+
+  /** Whether an `fsync` is waiting for its change of a file, or of that file's name in a directory. */
+  isSyncing(node: Node): boolean {
+    return this.synced.some((file) => file === node || (file.home.holder.owner === node && this.dentries.get(file.home)?.isReplaced));
   }
 
   stall(): void {

@@ -4,7 +4,8 @@ import { COMMIT_EPOCH, type InodeChange } from '../../entry.js';
 import type { Inode } from '../../layout.js';
 import { sharedIdOf } from '../../namespace/shared_inodes.js';
 import type { Dentry, Node } from '../cache/node.js';
-import type { Commit, EntryName, EntryPatch, EntryWrite, FileWrite } from '../store/store.js';
+import { mayRaiseBound } from '../store/reach.js';
+import type { Commit, EntryName, EntryPatch, EntryWrite, FileWrite, VfsStore } from '../store/store.js';
 import { ROOT_ID } from '../types.js';
 import type { Batch } from './batch.js';
 import type { FileChange, Footprint, RecordChange } from './step.js';
@@ -52,6 +53,15 @@ export class Draft {
   get isEmpty(): boolean {
     const { entries, patches, files, commit } = this;
     return entries.length + patches.length + files.length + commit.freed.length + commit.orphans.length === 0;
+  }
+
+  /** Whether the sizes that its files had under their leases show that no bound has to be raised. */
+  isWithinBounds(store: VfsStore): boolean {
+    return this.files.every(([{ inode, isTruncated, extents }, node]) => {
+      const size = isTruncated || node.contentAt === 0 ? 0n : (this.footprint.nodes.get(node)?.file?.size ?? 0n);
+      const last = extents.at(-1);
+      return !last || !mayRaiseBound(store, inode, size, last.offset + BigInt(last.data.length));
+    });
   }
 
   /** After a lost lease, the commit must not replace what another client has written since. */

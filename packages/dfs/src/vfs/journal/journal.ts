@@ -9,12 +9,14 @@ import { timesOf } from '../cache/stat_of.js';
 import type { Context } from '../context.js';
 import { requireCurrent } from '../generations.js';
 import { persist } from '../store/persist.js';
-import { Conflict } from '../store/store.js';
+import { Conflict, type Commit } from '../store/store.js';
 import type { Unstored } from '../types.js';
 import { Batch } from './batch.js';
 import type { Change } from './change.js';
 import { Draft } from './draft.js';
+import { GroupCommit } from './group_commit.js';
 import { wasStored } from './outcome.js';
+import { StagedCommit } from './staged_commit.js';
 import { Step } from './step.js';
 
 /** A batch is sealed after this long, which leaves half of the promised second for its commit. */
@@ -24,12 +26,12 @@ const BATCH_WEIGHT_MAX = 1024;
 /** Of all batches. Beyond that, operations wait. */
 export const BUFFERED_BYTES_MAX = 16 << 20;
 const BUFFERED_WEIGHT_MAX = 4 * BATCH_WEIGHT_MAX;
-/** Each attempt but the first follows the end of a session on some target. */
+/** Each attempt but the first follows the end of a session on some target, or the refusal of a shared commit. */
 const COMMIT_ATTEMPTS_MAX = 8;
 
 /**
  * Commits batches. In `async` mode all operations join one batch, and each batch needs the one before, so the store always has a prefix of
- * them. Otherwise an operation joins the batch of what it touches, so that files are committed, and fail, on their own.
+ * them. Otherwise an operation joins the batch of what it touches, so that files fail on their own, even if they share a commit.
  *
  * A commit is repeated without a deadline while its failure would discard a change whose call has returned; see `canPass`.
  *
@@ -42,8 +44,11 @@ export class Journal {
   private readonly pending = new Set<Batch>();
   private last: Batch | undefined;
   private lostCount = 0;
+  private readonly groups: GroupCommit;
 
-  constructor(private readonly context: Context) {}
+  constructor(private readonly context: Context) {
+    this.groups = new GroupCommit(context);
+  }
 
   /** Batches have lost their leases. They may have to wait for other clients, so nothing that holds a lease may queue behind them. */
   get isReplaying(): boolean {
@@ -89,11 +94,17 @@ export class Journal {
 
   /** Resolves when the buffered changes of a node have ended. A failure is left in `node.failure`. */
   flush(node: Node): Promise<unknown> {
-    return this.settle([...node.batches, ...(node.directory?.batches ?? []), ...(node.home.batch ? [node.home.batch] : [])]);
+    return this.gather([...node.batches, ...(node.directory?.batches ?? []), ...(node.home.batch ? [node.home.batch] : [])]);
+  }
+
+  /** For `fsync`: as `flush`, and in `async` mode also of all earlier changes. */
+  sync(node: Node): Promise<unknown> {
+    node.batches.at(-1)?.synced.push(node);
+    return this.preceding() ?? this.flush(node);
   }
 
   flushAll(): Promise<unknown> {
-    return this.settle([...this.pending]);
+    return this.gather([...this.pending]);
   }
 
   /** Before a modification that bypasses the batches: resolves when those that precede it have ended. Undefined when there are none. */
@@ -145,6 +156,16 @@ export class Journal {
     return Promise.all(batches.map(({ done }) => done));
   }
 
+  /** As `settle`, but a batch that could not be sent yet stays open until it can, so that the calls that come meanwhile share its commit. */
+  private gather(batches: readonly Batch[]): Promise<unknown> {
+    for (const batch of batches) {
+      const before = batch.state === 'open' ? [...batch.needs].filter(({ state }) => state !== 'ended') : [];
+      if (before.length === 0) this.seal(batch);
+      else void Promise.all(before.map(({ done }) => done)).then(() => this.seal(batch));
+    }
+    return Promise.all(batches.map(({ done }) => done));
+  }
+
   private newBatch(isChecked: boolean): Batch {
     return new Batch(isChecked, this.context.generations.current);
   }
@@ -175,13 +196,16 @@ export class Journal {
     batch.timer?.cancel();
     if (!batch.isChecked) this.pinTimes(batch);
     batch.state = 'sealed';
-    // The commits of one directory are ordered, because each may have to keep the mtime that the one before has left.
-    const neighbors = [...batch.holders.keys()].flatMap(({ batches }) => batches);
+    const draft = (batch.draft = (batch.steps.length === 1 && batch.steps[0]?.draft) || new Draft(batch));
+    // Two commits in a directory are ordered if one has to keep the mtime that the other leaves.
+    const neighbors = [...batch.holders.keys()].flatMap((holder) =>
+      holder.batches.filter((other) => !batch.setsMtimeOf(holder) || !other.setsMtimeOf(holder)),
+    );
     const earlier = [...batch.needs, ...neighbors.filter((other) => other !== batch && other.state === 'sealed' && !other.isChecked)];
     assert(batch.isChecked || !earlier.some(({ isChecked }) => isChecked), 'a batch with leases never waits for one without');
     batch.earlier = earlier;
     if (earlier.some(({ isStalled, state }) => isStalled && state !== 'ended')) this.stall(batch);
-    void this.send(batch, (batch.steps.length === 1 && batch.steps[0]?.draft) || new Draft(batch));
+    void this.send(batch, draft);
   }
 
   /**
@@ -197,6 +221,7 @@ export class Journal {
       const { lease, owner } = home.holder;
       const mayJoin = (): boolean =>
         options.durability === 'async' &&
+        !batch.isSyncing(node) &&
         !home.batch?.isChecked &&
         cache.isLeased(home.at, lease) &&
         cache.leases.holds(lease, LeaseLevel.EXCLUSIVE) &&
@@ -210,7 +235,9 @@ export class Journal {
   }
 
   private async send(batch: Batch, draft: Draft): Promise<void> {
-    // Also a turn for the caller, who may be in the middle of an operation.
+    // A turn for the caller, who may be in the middle of an operation.
+    await Promise.resolve();
+    this.stage(batch, draft);
     await Promise.all(batch.earlier.map(({ done }) => done));
     if (batch.state === 'ended') return;
     for (const { error } of batch.needs) assert(!error, 'a batch is dropped with those that it builds on');
@@ -221,6 +248,21 @@ export class Journal {
     } catch (error) {
       this.fail(batch, error as Error);
     }
+  }
+
+  /** Starts the commit of a batch that has to wait for others. A large one also gains by itself: no leader has to relay its data. */
+  private stage(batch: Batch, draft: Draft): void {
+    const before = batch.earlier.filter(({ state }) => state !== 'ended');
+    if (batch.state === 'ended' || draft.files.length === 0 || (before.length === 0 && batch.bytes < BATCH_BYTES_MAX)) return;
+    const lacksMtime = (holder: Holder): boolean => !batch.setsMtimeOf(holder) && before.some((other) => other.setsMtimeOf(holder));
+    if ([...batch.holders.keys()].some(lacksMtime)) return;
+    const commit = this.commitOf(batch, draft);
+    if (StagedCommit.accepts(commit)) batch.staged = new StagedCommit(this.context.store, commit);
+  }
+
+  private commitOf(batch: Batch, draft: Draft): Commit {
+    const commit = draft.toCommit(batch);
+    return { ...commit, isWithinBounds: commit.isLeased && draft.isWithinBounds(this.context.store) };
   }
 
   /** Among the batches with leases. */
@@ -270,7 +312,11 @@ export class Journal {
       for (const [node, { file }] of draft.footprint.nodes) if (file) await context.confirm(node);
       requireCurrent(batch.generation, 'write');
       try {
-        const { epoch, hasKeptTimes } = await store.commit(draft.toCommit(batch));
+        const commit = this.commitOf(batch, draft);
+        const committed = await (batch.staged?.finish(commit) ??
+          (attempts === 1 ? this.groups.commit(batch, commit) : store.commit(commit)));
+        if (!committed) continue;
+        const { epoch, hasKeptTimes } = committed;
         for (const [node, counts] of draft.modified) {
           cache.stored(node, epoch, counts || !hasKeptTimes);
           if (!node.directory) node.contentFloor = cache.tick();
@@ -307,6 +353,7 @@ export class Journal {
     if (batch.isLost || batch.isChecked || batch.state === 'ended') return;
     batch.isLost = true;
     this.lostCount++;
+    this.groups.release();
   }
 
   /** Other clients go on without the batch and those that wait for it: they may be the ones that free the space. */
@@ -364,6 +411,8 @@ export class Journal {
     assert(batch.error || [...batch.needs].every(({ state }) => state === 'ended'), 'a batch is committed after those that it builds on');
     batch.needs.clear();
     batch.earlier = [];
+    batch.staged?.cancel();
+    batch.staged = undefined;
     for (const debt of batch.debts) cache.leases.space.repay(debt);
     const floor = cache.tick();
     for (const dentry of batch.dentries.keys()) {

@@ -65,8 +65,9 @@ export class CommitWriter {
       if ((commit.isLeased || commit.files.length > 0) && leases.hasLostSince(losses))
         throw new DaosError('EP_RO', 'a session has ended while the commit was prepared');
     };
-    const { isLeased, isGranted } = commit;
-    const epoch = await this.transact(body, generation, { zeroCopy: true, session: isLeased ? 'leased' : 'fenced', isGranted });
+    const { isLeased, isGranted, isWithinBounds, turn } = commit;
+    const session = isLeased ? 'leased' : 'fenced';
+    const epoch = await this.transact(body, generation, { zeroCopy: true, session, isGranted, isWithinBounds, turn });
     for (const { oid, isAdded } of commit.orphans) if (!isAdded) fs.orphans.forget(oid);
     return { epoch, hasKeptTimes };
   }

@@ -71,6 +71,10 @@ export interface Commit {
   readonly isLeased: boolean;
   /** Space was granted for it. */
   readonly isGranted: boolean;
+  /** Under leases: no file grows beyond its bound, so the store need not read that. */
+  readonly isWithinBounds?: boolean;
+  /** The store may send the data at once, but applies nothing before this resolves. DER_CANCELED if it is false. */
+  readonly turn?: Promise<boolean>;
   readonly entries: readonly EntryWrite[];
   readonly patches: readonly EntryPatch[];
   readonly files: readonly FileWrite[];
