@@ -1,5 +1,5 @@
 import { execFile, type ChildProcess } from 'node:child_process';
-import { mkdirSync, writeFileSync } from 'node:fs';
+import { chmodSync, closeSync, fstatSync, mkdirSync, openSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
@@ -9,6 +9,11 @@ import { ended, itWith, mountAt, mountObstacle } from '../../src/mounts.js';
 const FILES = 400;
 const DIRECTORIES = 10;
 const RUNS_MAX = 3;
+/** A slow host must not add RPCs. This delays the timer that commits an open batch, and the periodic search for orphans. */
+const SLOW_TIMERS = `for (const [name, periodMs] of [['setTimeout', 500], ['setInterval', 11000]]) {
+  const start = globalThis[name];
+  globalThis[name] = (run, ms, ...rest) => start(run, ms === periodMs ? 60 * ms : ms, ...rest);
+}`;
 const obstacle = mountObstacle();
 
 (obstacle === undefined ? describe : describe.skip)(`the object RPCs of a mount${obstacle ? `: not here, ${obstacle}` : ''}`, () => {
@@ -17,7 +22,11 @@ const obstacle = mountObstacle();
   const shell = async (script: string): Promise<string> =>
     (await promisify(execFile)('bash', ['-ec', script], { cwd: temp.work })).stdout.trim();
   const mount = async (name: string, ...options: string[]): Promise<unknown> =>
-    mounts.push(await mountAt(temp, join(temp.work, name), ['tank', 'home', ...options]));
+    mounts.push(
+      await mountAt(temp, join(temp.work, name), ['tank', 'home', ...options], {
+        NODE_OPTIONS: `--require ${join(temp.work, 'timers.cjs')}`,
+      }),
+    );
 
   /** As the engine has counted them. */
   async function served(): Promise<{ commits: number; reads: number }> {
@@ -52,21 +61,28 @@ const obstacle = mountObstacle();
     await Promise.all(ending.map(ended));
   }
 
+  async function start(targets: number): Promise<void> {
+    temp = await TempSystem.start({ targets });
+    writeFileSync(join(temp.work, 'timers.cjs'), SLOW_TIMERS);
+    await mount('default');
+    await mount('async', '--async');
+  }
+
+  async function stop(): Promise<void> {
+    await unmountAllBut(0);
+    await temp.remove();
+  }
+
   beforeAll(async () => {
-    temp = await TempSystem.start({ targets: 1 });
+    await start(1);
     for (let i = 0; i < FILES; i++) {
       const directory = join(temp.work, 'tree', `d${i % DIRECTORIES}`);
       mkdirSync(directory, { recursive: true });
       writeFileSync(join(directory, `f${i}`), `${i} `.repeat(10 * i));
     }
     await shell('tar cf tree.tar tree');
-    await mount('default');
-    await mount('async', '--async');
   });
-  afterAll(async () => {
-    await unmountAllBut(0);
-    await temp.remove();
-  });
+  afterAll(stop);
 
   it.each([
     ['default', 1, 1.5],
@@ -77,6 +93,17 @@ const obstacle = mountObstacle();
     expect(commits / FILES).toBeLessThanOrEqual(most);
     expect(reads / FILES).toBeLessThan(0.1);
     await shell(`diff -r tree default/${mode}/tree; diff -r tree async/${mode}/tree`);
+  });
+
+  it("for the first fstat of a new file in a shared directory bring the other mount's change", async () => {
+    await shell('mkdir default/shared');
+    for (let i = 0; i < 5; i++) {
+      const file = openSync(join(temp.work, `default/shared/${i}`), 'wx', 0o644);
+      chmodSync(join(temp.work, `async/shared/${i}`), 0o600);
+      const { mode } = fstatSync(file);
+      closeSync(file);
+      expect(mode & 0o777).toBe(0o600);
+    }
   });
 
   it('for 2,000 appends through one descriptor are at most 20 commits', async () => {
@@ -140,5 +167,19 @@ const obstacle = mountObstacle();
     await shell(`dd if=/dev/zero of=counted/large bs=1M count=48 status=none
       for i in $(seq 12); do dd if=counted/large iflag=nocache count=0; dd if=counted/large of=/dev/null bs=1M; done`);
     expect(Number(await shell('stat -c %s buffers'))).toBeLessThanOrEqual(72);
+  });
+
+  describe('on two targets', () => {
+    beforeAll(() => stop().then(() => start(2)));
+
+    it.each([
+      ['default', 'async'],
+      ['async', 'default'],
+    ])('for synced overwrites of a large file in %s mode include no read of its bound', async (mode, other) => {
+      await shell(`head -c 20M /dev/urandom > large; cp large ${mode}/large-${mode}; sync ${mode}/large-${mode}`);
+      const write = `dd if=large of=${mode}/large-${mode} bs=4096 count=1 skip=$i seek=$i conv=notrunc,fsync status=none`;
+      expect((await costOf(`for i in $(seq 300 200 4100); do ${write}; done`)).reads).toBeLessThan(5);
+      await shell(`cmp large ${other}/large-${mode}`);
+    });
   });
 });
