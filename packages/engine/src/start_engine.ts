@@ -13,6 +13,7 @@ import { EngineFacts, type EngineConstants } from './engine_facts.js';
 import { pin } from './xstream/affinity.js';
 import { EngineThread, type ThreadStart } from './xstream/engine_thread.js';
 import { configureFaults } from './fault_config.js';
+import { ClientLoad } from './xstream/client_load.js';
 import { Heartbeats } from './xstream/heartbeat.js';
 import { DRAIN_TIMEOUT_MS, LIFECYCLE, serveLifecycle, STOP_TIMEOUT_MS } from './xstream/lifecycle.js';
 import { noteEngineReady, noteEngineStart, serveMetrics, serveTelemetry } from './metrics.js';
@@ -175,9 +176,11 @@ class EngineRun implements RunningEngine {
     this.beating = beats.start(0, beatPeriodMs(watch));
     await this.startSwim(xs, { provider, host, port: port + TAG_SWIM, clock: clock.start, beats: beats.memory, watch });
     await this.startHelpers(xs, constants, lines);
+    const load = ClientLoad.allocate(options.targetCount);
     await this.startTargets(xs, constants, (target) => ({
       clock: clock.start,
       beats: beats.memory,
+      load,
       watch,
       helpers: portsOf(lines, target),
       cpus: options.targetCpus?.[target],
@@ -210,7 +213,7 @@ class EngineRun implements RunningEngine {
   private async startTargets(
     xs: SystemXstream,
     constants: EngineConstants,
-    own: (target: number) => Pick<TargetStart, 'clock' | 'beats' | 'watch' | 'helpers' | 'cpus'>,
+    own: (target: number) => Pick<TargetStart, 'clock' | 'beats' | 'load' | 'watch' | 'helpers' | 'cpus'>,
   ): Promise<void> {
     const { options, host, port } = this;
     const { provider } = options;

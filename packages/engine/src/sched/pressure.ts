@@ -29,6 +29,8 @@ export const PRESSURES: readonly Pressure[] = [
 ];
 
 export const NO_PRESSURE = NONE;
+/** From this level on, reclamation does not rest for clients. */
+export const PRESSURE_LEVEL_SHORT = 3;
 export const PRESSURE_LEVEL_MAX = HIGHEST.level;
 
 /** The fullest tier decides. */

@@ -1,7 +1,9 @@
 import { assert, type Timer } from '@daos/gurt';
 
 import type { PoolRequests, SchedItem } from './pool_requests.js';
-import { ReqType, type PoolReqType } from './request_type.js';
+import { PRESSURE_LEVEL_SHORT } from './pressure.js';
+import type { ReclaimBudget } from './reclaim_budget.js';
+import { ReqFlag, ReqType } from './request_type.js';
 
 /** What background work says of itself. */
 export interface SchedAttributes {
@@ -16,6 +18,9 @@ export interface SchedAttributes {
 /** What a request handle needs of its xstream's scheduler. */
 export interface SchedSide {
   readonly isStopping: boolean;
+  /** Clients are active on some target of the engine. */
+  readonly hasClients: boolean;
+  readonly budget: ReclaimBudget;
   /** Runs the item when its class may run. */
   queue(pool: PoolRequests, item: SchedItem): void;
   /** False: everything runs at once. */
@@ -42,6 +47,8 @@ export class SchedRequest {
   private wake: (() => void) | undefined;
   private aborted = false;
   private isEnded = false;
+  /** The time before this is charged, or was spent waiting. */
+  private chargedToMs: number;
 
   constructor(
     private readonly side: SchedSide,
@@ -50,6 +57,7 @@ export class SchedRequest {
     private readonly flags: number,
   ) {
     if (type === ReqType.GC && pool) pool.gcWorkers++;
+    this.chargedToMs = side.budget.nowMs;
   }
 
   /** The work was told to end, or the xstream stops. */
@@ -59,45 +67,40 @@ export class SchedRequest {
 
   /** Gives others their turn; resolves when the work may go on. */
   yield(): Promise<void> {
-    assert(!this.waiting && !this.wake, 'background work waits for one thing at a time');
-    const { side, pool, type } = this;
-    return new Promise((resolve) => {
-      if (!pool || type === ReqType.ANONYM || this.aborted || !side.isQueueing) {
-        side.defer(resolve);
-        return;
-      }
-      this.waiting = this.item(type, () => {
-        this.waiting = undefined;
-        resolve();
-      });
-      side.queue(pool, this.waiting);
-    });
+    this.leaveBudget();
+    return this.turn(this.flags);
+  }
+
+  /**
+   * As `yield`, for work that reclaims space: beside clients it rests to stay within the `ReclaimBudget`, unless the pool is short of space.
+   * `lag` is the multiple of the usual share that the work needs to keep up. `wakeup` ends the rest.
+   */
+  async pace(lag = 1): Promise<void> {
+    const { side } = this;
+    if (!side.isQueueing || !side.hasClients || this.spaceCheck() >= PRESSURE_LEVEL_SHORT) return this.yield();
+    side.budget.join(this, lag);
+    this.charge();
+    await this.rest(side.budget.restMs);
+    // The rest was its wait. Waiting for a share of the cycles too would keep the event loop spinning.
+    await this.turn(this.flags | ReqFlag.NO_DELAY);
   }
 
   /** Sleeps for so many ms, or until `wakeup` or `abort`, also while the xstream stops; then waits for its turn. */
   async sleep(ms: number): Promise<void> {
-    assert(!this.waiting && !this.wake, 'background work waits for one thing at a time');
-    if (ms > 0 && !this.aborted) {
-      const slept = new Promise<void>((resolve) => {
-        const timer = this.side.setTimer(ms, () => this.wakeup());
-        this.wake = () => {
-          timer.cancel();
-          this.wake = undefined;
-          resolve();
-        };
-      });
-      await this.whileAsleep(slept);
-    }
-    await this.yield();
+    this.leaveBudget();
+    if (ms > 0) await this.rest(ms);
+    await this.turn(this.flags);
   }
 
   /** Waits for something that the work does not do itself: meanwhile it counts as asleep. */
   async whileAsleep<T>(promise: Promise<T>): Promise<T> {
+    this.charge();
     this.countSleep(1);
     try {
       return await promise;
     } finally {
       this.countSleep(-1);
+      this.chargedToMs = this.side.budget.nowMs;
     }
   }
 
@@ -128,6 +131,7 @@ export class SchedRequest {
   end(): void {
     if (this.isEnded) return;
     this.isEnded = true;
+    this.leaveBudget();
     if (this.type === ReqType.GC && this.pool) this.pool.gcWorkers--;
   }
 
@@ -138,8 +142,43 @@ export class SchedRequest {
     return running;
   }
 
-  private item(type: PoolReqType, run: () => void): SchedItem {
-    return { type, flags: this.flags, timeoutMs: Infinity, run };
+  private turn(flags: number): Promise<void> {
+    assert(!this.waiting && !this.wake, 'background work waits for one thing at a time');
+    const { side, pool, type } = this;
+    return new Promise((resolve) => {
+      const run = (): void => {
+        this.waiting = undefined;
+        this.chargedToMs = side.budget.nowMs;
+        resolve();
+      };
+      if (!pool || type === ReqType.ANONYM || this.aborted || !side.isQueueing) side.defer(run);
+      else side.queue(pool, (this.waiting = { type, flags, timeoutMs: Infinity, run }));
+    });
+  }
+
+  private async rest(ms: number): Promise<void> {
+    assert(!this.waiting && !this.wake, 'background work waits for one thing at a time');
+    if (ms <= 0 || this.aborted) return;
+    const slept = new Promise<void>((resolve) => {
+      const timer = this.side.setTimer(ms, () => this.wakeup());
+      this.wake = () => {
+        timer.cancel();
+        this.wake = undefined;
+        resolve();
+      };
+    });
+    await this.whileAsleep(slept);
+  }
+
+  private charge(): void {
+    const { budget } = this.side;
+    budget.charge(this, this.chargedToMs);
+    this.chargedToMs = budget.nowMs;
+  }
+
+  private leaveBudget(): void {
+    this.charge();
+    this.side.budget.leave(this);
   }
 
   private countSleep(by: number): void {

@@ -6,6 +6,7 @@ import { FailId, faults, getLogger, parseUnsigned, systemClock, type Clock, type
 
 import type { PoolRequests, SchedItem } from './pool_requests.js';
 import type { SchedTierSpace } from './pressure.js';
+import { ReclaimBudget } from './reclaim_budget.js';
 import { ReqFlag, type PoolReqType } from './request_type.js';
 import { SchedMetrics } from './sched_metrics.js';
 import { SchedRequest, type SchedAttributes, type SchedSide } from './sched_request.js';
@@ -30,6 +31,8 @@ export interface XstreamSchedulerOptions {
   readonly target: number;
   readonly clock?: Clock;
   readonly environment?: NodeJS.ProcessEnv;
+  /** The clients of the whole engine. Default: there are none. */
+  readonly load?: { isIdle(): boolean } | undefined;
 }
 
 const REQUEST_TIMEOUT_MS = 60_000;
@@ -45,6 +48,8 @@ const log = getLogger('server');
  * none.
  */
 export class XstreamScheduler implements SchedSide {
+  readonly budget: ReclaimBudget;
+  private readonly load: XstreamSchedulerOptions['load'];
   private readonly core: Scheduler;
   private readonly clock: Clock;
   private readonly metrics: SchedMetrics | undefined;
@@ -59,8 +64,10 @@ export class XstreamScheduler implements SchedSide {
   private readonly lost = new Set<() => void>();
   isStopping = false;
 
-  constructor({ target, clock = systemClock, environment = process.env }: XstreamSchedulerOptions) {
+  constructor({ target, clock = systemClock, environment = process.env, load }: XstreamSchedulerOptions) {
     this.clock = clock;
+    this.load = load;
+    this.budget = new ReclaimBudget(clock);
     const isDisabled = target < 0 || isSet(environment['DAOS_SCHED_PRIO_DISABLED']);
     this.core = new Scheduler({ clock, isDisabled, hopelessAfterMs: HOPELESS_AFTER_MS });
     this.metrics = target < 0 ? undefined : new SchedMetrics(target);
@@ -70,6 +77,10 @@ export class XstreamScheduler implements SchedSide {
 
   get isQueueing(): boolean {
     return this.core.isQueueing;
+  }
+
+  get hasClients(): boolean {
+    return this.load?.isIdle() === false;
   }
 
   /** From now on requests of the pool are scheduled, by the space that its shard has. */

@@ -12,6 +12,7 @@ import { ThreadClock } from '../clock/thread_clock.js';
 import { EngineFacts, type EngineConstants } from '../engine_facts.js';
 import type { ThreadStarted } from './engine_thread.js';
 import { configureFaults } from '../fault_config.js';
+import { ClientLoad } from './client_load.js';
 import { Heartbeats } from './heartbeat.js';
 import { serveLifecycle } from './lifecycle.js';
 import { serveMetrics } from '../metrics.js';
@@ -36,6 +37,8 @@ export interface TargetStart {
   /** See `EngineClock.start`. */
   readonly clock: ClockReading | undefined;
   readonly beats: SharedArrayBuffer;
+  /** See `ClientLoad`. */
+  readonly load: SharedArrayBuffer;
   readonly watch: WatchSettings;
   /** To the helper threads. */
   readonly helpers: readonly MessagePort[];
@@ -78,7 +81,8 @@ async function main(): Promise<void> {
     });
     serveSelfTest(cart);
     const offload = new Offload(offloadJobs(modules), start.helpers, start.target);
-    const xs: TargetXstream = new TargetXstream(start.target, new EngineFacts(start.constants), clock, cart, offload);
+    const load = new ClientLoad(start.load);
+    const xs: TargetXstream = new TargetXstream(start.target, new EngineFacts(start.constants), clock, cart, offload, load);
     serveLifecycle(xs);
     serveMetrics(xs, FIRST_TARGET_THREAD + start.target);
     xs.link = new ThreadLink(port, (to, name, args) => {

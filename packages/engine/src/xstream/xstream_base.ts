@@ -3,10 +3,12 @@ import { DaosError, type Hlc } from '@daos/common';
 import { assert } from '@daos/gurt';
 
 import type { ThreadClock } from '../clock/thread_clock.js';
+import type { ClientLoad } from './client_load.js';
 import { runCollective, type CollectiveOptions, type TargetOutcome } from './collective.js';
 import type { EngineFacts } from '../engine_facts.js';
 import { ModuleList } from './module_list.js';
 import type { Offload } from './offload.js';
+import { ReqType } from '../sched/request_type.js';
 import { XstreamScheduler, type RequestClass } from '../sched/xstream_scheduler.js';
 import { TLS_KEYS_MAX, XSTREAM_TAGS } from './tls_key.js';
 import type { TargetXstream, TlsKey } from '../types.js';
@@ -41,15 +43,20 @@ export abstract class XstreamBase implements TargetXstream {
     readonly cart: CartContext,
     /** Work for helper threads. */
     private readonly offloader: Offload,
+    private readonly load?: ClientLoad,
   ) {
     this.hlc = clock.hlc;
-    this.sched = new XstreamScheduler({ target });
+    this.sched = new XstreamScheduler({ target, load });
   }
 
   handle<Req, Rep>(rpc: RpcDef<Req, Rep>, handler: RpcHandler<Req, Rep>, requestClass?: RequestClass<Req, Rep>, isHeartbeat = false): void {
     const serve = requestClass ? this.sched.scheduled(handler, requestClass) : handler;
+    const isUpdate = requestClass?.type === ReqType.UPDATE;
     this.cart.handle(rpc, (request) => {
-      if (!isHeartbeat) this.requestCount++;
+      if (isHeartbeat) return serve(request);
+      this.requestCount++;
+      // a client also waits for the updates that a leader forwards
+      if (isUpdate || request.srcRank === undefined) this.load?.count(this.target);
       return serve(request);
     });
   }
