@@ -9,6 +9,8 @@ export interface VosContainerChange {
   readonly lastWrite: Epoch;
   /** Requests have lost more time on its history than it would take to aggregate it. */
   readonly isSlowed?: boolean;
+  /** With `isSlowed`: by what factor. */
+  readonly slowdown?: number;
 }
 
 /**

@@ -160,7 +160,8 @@ export class Container {
   /** What aggregation has to know. */
   get changed(): VosContainerChange {
     const { uuid, hae, lastWrite } = this;
-    return this.historyCost.exceedsAggregation ? { uuid, hae, lastWrite, isSlowed: true } : { uuid, hae, lastWrite };
+    const { slowdown } = this.historyCost;
+    return slowdown >= 1 ? { uuid, hae, lastWrite, isSlowed: true, slowdown } : { uuid, hae, lastWrite };
   }
 
   checkOpen(): void {

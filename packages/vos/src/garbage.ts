@@ -1,6 +1,7 @@
 import { IodType, isDaosError } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
+import { PENDING_BYTES_MAX, SLICE_MS } from './aggregate/pacer.js';
 import { EMPTY, getU48, viewOf } from './layout/bytes.js';
 import { AkeyHead, DkeyHead, KeyRecord, OBJECT_LOG_COUNT_AT, type Head } from './layout/head.js';
 import { ANCHOR_SORT_KEY_BYTES_MAX, PREFIX_BYTES } from './layout/heads.js';
@@ -18,8 +19,9 @@ import type { GcStatistics } from './contract/statistics.js';
  * all of it.
  */
 const CREDITS = { slack: 8, tight: 32, max: 4096 } as const;
-/** A slice ends when it has held the thread for this long, credits or not. */
-const SLICE_MS = 2;
+/** A round that still receives garbage after this time is not keeping up. It asks for one more share per such period, up to a limit. */
+const LAG_MS = 30_000;
+const LAG_MAX = 10;
 /** A full disk is tried again after this time. */
 const FULL_RETRY_MS = 1000;
 /** Rows of an array that are removed between two looks at the clock. */
@@ -48,6 +50,10 @@ export interface GcOptions {
 export interface GcTurns {
   /** Between slices; resolves when the next one may begin. */
   yield(): Promise<void>;
+  /** Replaces `yield` while no writer needs the space, and may rest. `lag`: the multiple of its usual share of time that the round needs. */
+  pace?(lag: number): Promise<void>;
+  /** Ends a rest. */
+  wakeup?(): void;
   end(): void;
 }
 
@@ -73,7 +79,7 @@ const NOTHING: GcStatistics = { conts: 0, objs: 0, dkeys: 0, akeys: 0, singvs: 0
 
 /**
  * Removes what was detached, in slices: to delete a container, an object, a dkey or an akey is to write one row, and
- * what is below it goes here, values first, then the key above them. A slice is one batch of the index, so after a
+ * what is below it goes here, values first, then the key above them. A slice lies within one batch of the index, so after a
  * restart the work goes on where the index stands.
  */
 export class Garbage {
@@ -86,6 +92,11 @@ export class Garbage {
   private deadline = 0;
   private counts: Counts = { ...NOTHING };
   private running: Promise<void> | undefined;
+  private turns: GcTurns | undefined;
+  /** When garbage was last added. */
+  private addedMs = 0;
+  /** A writer waits for this round. */
+  private isHastened = false;
   private waiting = 0;
   /** Something may be left that the running pass has not seen. */
   private isWanted = false;
@@ -112,6 +123,12 @@ export class Garbage {
 
   get isRunning(): boolean {
     return this.running !== undefined;
+  }
+
+  /** For a writer that needs space: the current round rests no more. False when there is none. */
+  hasten(): boolean {
+    this.turns?.wakeup?.();
+    return (this.isHastened = this.isRunning);
   }
 
   reset(): void {
@@ -144,6 +161,7 @@ export class Garbage {
   /** Starts, or goes on, removing what is marked. */
   start(): void {
     this.isWanted = true;
+    this.addedMs = performance.now();
     if (this.stopped || this.running) return;
     this.running = this.run()
       .catch((error: unknown) => {
@@ -155,12 +173,14 @@ export class Garbage {
         this.running = undefined;
         // something was detached after the last look
         if (this.isWanted) this.start();
+        else this.isHastened = false;
       });
   }
 
   /** Resolves when nothing is left to remove, or removal has stopped. */
   async idle(): Promise<void> {
     this.waiting++;
+    this.hasten();
     try {
       while (this.running) await this.running;
     } finally {
@@ -170,28 +190,35 @@ export class Garbage {
 
   async stop(): Promise<void> {
     this.stopped = true;
+    this.hasten();
     while (this.running) await this.running;
   }
 
   private async run(): Promise<void> {
-    const turns = this.options.turns?.();
+    const { umem } = this.store;
+    this.turns = this.options.turns?.();
     try {
-      await this.slices(turns);
+      await this.slices(this.turns);
     } finally {
-      turns?.end();
+      this.turns?.end();
+      this.turns = undefined;
     }
+    await (this.isHastened || !umem.durableLater ? umem.durable() : umem.durableLater());
   }
 
   private async slices(turns: GcTurns | undefined): Promise<void> {
+    const { umem } = this.store;
+    const begunMs = performance.now();
     for (;;) {
       // others first; a caller that waits for the end has no time for that
-      if (turns && this.waiting === 0) await turns.yield();
-      else await new Promise((resolve) => setImmediate(resolve));
+      if (!turns || this.waiting > 0) await new Promise((resolve) => setImmediate(resolve));
+      else if (!turns.pace || this.isHastened || umem.shortage) await turns.yield();
+      else await turns.pace(Math.min(LAG_MAX, (this.addedMs - begunMs) / LAG_MS));
       if (this.stopped) return;
       this.isWanted = false;
-      const isMore = this.slice();
-      await this.store.umem.durable();
-      if (!isMore) return;
+      umem.checkWritable();
+      if (!this.slice()) return;
+      if (umem.shortage || umem.pendingBytes() > PENDING_BYTES_MAX) await umem.durable();
     }
   }
 
@@ -214,7 +241,7 @@ export class Garbage {
     if (this.waiting > 0) return 'max';
     const { space, umem } = this.store;
     const isTight = space.freeBytes < space.totalBytes * TIGHT_SHARE;
-    return isTight || umem.pendingBytes() === 0 ? 'tight' : 'slack';
+    return isTight || umem.isAwaited !== true ? 'tight' : 'slack';
   }
 
   /** However slow the index is, a slice removes something. */

@@ -58,8 +58,11 @@ export class PoolHandle implements VosPool {
     for (const of of this.rows.list()) {
       const row = this.rows.get(of);
       this.changes.put({ uuid: of, hae: row?.hae ?? 0n, lastWrite });
-      if (row) this.usages.set(of, this.usageOf(row.no).load());
-      this.usages.get(of)?.reclaimable.unknownUntil(lastWrite);
+      if (!row) continue;
+      const usage = this.usageOf(row.no).load();
+      usage.reclaimable.unknownUntil(lastWrite);
+      usage.reclaimable.hasDeferred = new ChangeLog(store, row.no).hasDeferred;
+      this.usages.set(of, usage);
     }
     if (!isReadOnly) garbage.start();
   }
@@ -136,6 +139,10 @@ export class PoolHandle implements VosPool {
     });
   }
 
+  containersToCompact(): Uuid[] {
+    return [...this.usages].filter(([, { reclaimable }]) => reclaimable.hasDeferred).map(([uuid]) => uuid);
+  }
+
   supersededEpoch(container: Uuid, tier: VosTier): Epoch {
     const usage = this.usages.get(container.toLowerCase());
     const epochs = this.tiersThatRelieve(tier).map((of) => usage?.reclaimable.epochOf(of) ?? 0n);
@@ -148,7 +155,7 @@ export class PoolHandle implements VosPool {
 
   hastenRelease(tier: VosTier): boolean {
     this.checkOpen();
-    return this.garbage.isRunning || this.tiersThatRelieve(tier).some((of) => this.store.space.hastenRelease(of));
+    return this.garbage.hasten() || this.tiersThatRelieve(tier).some((of) => this.store.space.hastenRelease(of));
   }
 
   setCheckpointPolicy(policy: CheckpointPolicy): void {

@@ -84,6 +84,8 @@ export interface VosPool {
   containersChanged(): VosContainerChange[];
   /** The containers whose change log lacks what was written before the shard's upgrade. None while its layout has no such log. */
   containersToBackfill(): Uuid[];
+  /** Containers with deferred rewrites: see `AggregateOptions.defersRewrites`. */
+  containersToCompact(): Uuid[];
   /** Aggregating a container up to this epoch is expected to free a significant amount of space in the tier; 0: nothing is known to. */
   supersededEpoch(container: Uuid, tier: VosTier): Epoch;
   /** As `VosContainer.usage`; undefined for a container that is not here. */

@@ -62,6 +62,9 @@ export class Aggregation {
     if (range.lo >= range.hi || range.hi >= EPOCH_MAX) {
       throw new DaosError('INVAL', `invalid epoch range for aggregation: ${range.lo} to ${range.hi}`);
     }
+    if (options.compacts && (!options.valuesOnly || options.defersRewrites)) {
+      throw new DaosError('INVAL', 'the aggregation option compacts needs valuesOnly, and excludes defersRewrites');
+    }
     const flags = options.flags ?? 0;
     const pacer = new Pacer(container.store.umem, () => this.checkMayGoOn(), options);
     const outcome = { isBusy: false, isOutOfSpace: false, checksumErrors: 0, contradictions: [] };
@@ -74,6 +77,8 @@ export class Aggregation {
       window: options.window ?? MERGE_WINDOW,
       outcome,
       counts: container.store.aggregated,
+      // without a reserve, a full data file would have no space for the rewrites
+      defersRewrites: options.defersRewrites === true && container.changes.isComplete && container.store.data.reserveBytes > 0,
     };
     this.isValuesOnly = options.valuesOnly !== undefined;
     this.since = options.valuesOnly?.since ?? (flags & AggregateFlag.FORCE_SCAN ? range.lo - 1n : container.hae);
@@ -102,6 +107,7 @@ export class Aggregation {
       const { checksumErrors, contradictions } = work.outcome;
       container.checkOpen();
       if (isAll() && !this.isValuesOnly) container.setHae(work.range.hi);
+      container.usage.reclaimable.hasDeferred &&= container.changes.hasDeferred;
       container.store.space.rowsRemoved();
       await container.store.umem.durable();
       if (contradictions.length > 0) {
@@ -127,6 +133,7 @@ export class Aggregation {
     const { container, work, visit } = this;
     if (!container.store.hasChangeLog) return this.objects();
     const pass = new ChangePass(work, this.since);
+    if (this.options.compacts) return pass.compact(visit, this.options.compacts.isLast);
     const isForced = (work.flags & AggregateFlag.FORCE_SCAN) !== 0;
     if (container.changes.isComplete && !isForced) return this.isValuesOnly ? pass.preview(visit) : pass.run(visit);
     await this.objects();

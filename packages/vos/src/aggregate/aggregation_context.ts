@@ -30,6 +30,8 @@ export interface AggregationContext {
   readonly window: MergeWindow;
   readonly outcome: Outcome;
   readonly counts: AggregateCounts;
+  /** See `AggregateOptions`. */
+  readonly defersRewrites?: boolean;
   /** Selects values that a discard leaves. */
   readonly spares?: ((keys: KeyPath, record: ValueRecord) => boolean) | undefined;
 }

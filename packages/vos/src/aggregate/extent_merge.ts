@@ -3,6 +3,7 @@ import { INDEX_MAX, extentName, isSameExtent } from '../value/extent/extent_ref.
 import type { ExtentWatch } from '../value/extent/extent_watch.js';
 import type { ValueRecord } from '../value/value_record.js';
 import { joinPieces, type VisiblePiece } from '../value/visibility.js';
+import { KeptExtents } from './kept_extents.js';
 import { bytesOf, planMerge, type MergeRules, type Output } from './merge_plan.js';
 import type { Path } from './path.js';
 import { VisibleExtents } from './visible_extents.js';
@@ -53,6 +54,7 @@ interface Straddler {
  */
 export class ExtentMerge {
   private readonly visible: VisibleExtents;
+  private readonly kept: KeptExtents;
   private readonly rules: MergeRules;
   private readonly straddlers = new Map<string, Straddler>();
   /** Some straddling records are not in the map. */
@@ -69,6 +71,7 @@ export class ExtentMerge {
   ) {
     const { data } = work.container.store;
     this.visible = new VisibleExtents(work, watch);
+    this.kept = new KeptExtents(work, path, this.visible);
     this.rules = {
       isForced: (work.flags & AggregateFlag.FORCE_MERGE) !== 0,
       takes: (bytes) => data.takes(bytes),
@@ -163,7 +166,7 @@ export class ExtentMerge {
   }
 
   private async flush(window: Window): Promise<'merged' | 'disturbed' | 'nothing'> {
-    const outputs = window.isUndecided ? [] : planMerge(window.pieces, this.rules);
+    const outputs = window.isUndecided ? [] : planMerge(window.pieces, this.rules, await this.kept.among(window, window.pieces));
     this.meetStraddlers(window, outputs);
     let answer: 'merged' | 'nothing' = 'nothing';
     for (const job of jobsOf(outputs)) {

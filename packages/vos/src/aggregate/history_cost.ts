@@ -25,8 +25,8 @@ export class HistoryCost {
     this.writes = 0;
   }
 
-  /** Whether that is more than an aggregation would take. */
-  get exceedsAggregation(): boolean {
-    return this.passedEntries >= PASSED_MIN + PASSED_PER_WRITE * this.writes;
+  /** That cost, as a multiple of what an aggregation would take. */
+  get slowdown(): number {
+    return this.passedEntries / (PASSED_MIN + PASSED_PER_WRITE * this.writes);
   }
 }

@@ -35,10 +35,13 @@ type Run = readonly VisiblePiece[];
  * What is worth rewriting of the visible pieces (ascending) of a window. A rewrite is worth it when it gives space
  * back (of records that are covered in part), when it moves small records to the data file, or when it makes
  * noticeably fewer records. DAOS decides so (need_flush of its merge window), but for a whole window.
+ * The records named in `kept` stay as they are.
  */
-export function planMerge(pieces: readonly VisiblePiece[], rules: MergeRules): Output[] {
-  const runs = runsOf(pieces, rules.bytesMax);
-  const chosen = new Set(runs.filter((run) => isWorthwhile(run, rules)));
+export function planMerge(pieces: readonly VisiblePiece[], rules: MergeRules, kept: ReadonlySet<string>): Output[] {
+  const movable = kept.size > 0 ? pieces.filter(({ record }) => !kept.has(extentName(record))) : pieces;
+  const runs = runsOf(movable, rules.bytesMax);
+  // between kept records, a run may never reach the usual size
+  const chosen = new Set(runs.filter((run) => isWorthwhile(run, rules) || (kept.size > 0 && run.length >= RECORDS_MIN)));
   // a record is rewritten as a whole or not at all
   const names = new Set<string>();
   let known = -1;

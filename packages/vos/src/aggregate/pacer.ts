@@ -16,10 +16,10 @@ const CREDITS = {
 export type Step = keyof (typeof CREDITS)['tight'];
 
 /** A slice ends when it has held the thread for this long, credits or not. */
-const SLICE_MS = 1;
+export const SLICE_MS = 1;
 const REST_MS = 5;
 /** Changes of the index that are not durable yet: the work waits for them, so that others find room. */
-const PENDING_BYTES_MAX = 4 * 1024 * 1024;
+export const PENDING_BYTES_MAX = 4 * 1024 * 1024;
 /** Records of one key that may be gone before the index has taken that in: until then every scan there passes over their rows. */
 const REMOVED_RECORDS_MAX = 4096;
 

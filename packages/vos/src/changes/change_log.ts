@@ -13,6 +13,8 @@ import { ChangeRows, PendingRow, tickOf, type ChangedKey } from './change_rows.j
 /** The next batch extends a pending row below this size, so that small batches do not add a row each. */
 const EXTENDED_BYTES_MAX = 256;
 const NO_EPOCHS: EpochRange = { lo: 1n, hi: 0n };
+/** The first interval needs no rows, so its place holds the dkeys with deferred rewrites. */
+export const DEFERRED: EpochRange = { lo: 0n, hi: 0n };
 
 /**
  * Which dkeys and objects of a container were modified at which epochs. The life of a change:
@@ -91,12 +93,23 @@ export class ChangeLog {
    * index is full: its reserve is for deletions.
    */
   file(interval: Epoch, changed: ChangedKey): boolean {
-    if (interval === 0n) return true;
-    const key = this.rows.filedKey(interval, changed);
+    return interval === 0n || this.add(this.rows.filedKey(interval, changed));
+  }
+
+  private add(key: IndexKey): boolean {
     if (this.store.umem.has(key)) return true;
     if (!this.hasSpaceFor(key.length)) return false;
     this.store.umem.put(key, EMPTY);
     return true;
+  }
+
+  get hasDeferred(): boolean {
+    return !this.rows.scan(this.rows.span(ChangeRow.FILED, DEFERRED)).next().done;
+  }
+
+  /** Records that a dkey has a partly covered extent. False when the index is full. */
+  defer(object: Head, dkey: Head): boolean {
+    return this.add(this.rows.filedKey(DEFERRED.lo, { object: object.key, sortKey: dkey.indexKey.subarray(PREFIX_BYTES) }));
   }
 
   hasSpaceFor(bytes: number): boolean {

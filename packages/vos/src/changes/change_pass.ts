@@ -5,7 +5,7 @@ import { AggregateFlag, isIn, type AggregationContext } from '../aggregate/aggre
 import { EMPTY } from '../layout/bytes.js';
 import type { Head } from '../layout/head.js';
 import { ChangeRow } from '../layout/spaces.js';
-import type { ChangeLog } from './change_log.js';
+import { DEFERRED, type ChangeLog } from './change_log.js';
 import { epochOfRow, filedKeyOf, noOfPendingRow, pendingChangesOf, tickOf, type ChangedKey, type PendingChange } from './change_rows.js';
 
 /** Keys that a pass remembers having visited: about 10 MB. Beyond that, it visits some again. */
@@ -82,6 +82,26 @@ export class ChangePass {
     }
   }
 
+  /** Visits the keys with deferred rewrites that were written in the range. */
+  async compact(visit: KeyVisit, isLast: boolean): Promise<void> {
+    const { range, pacer, container } = this.work;
+    const { rows } = this.log;
+    for (const row of rows.scan(rows.span(ChangeRow.FILED, DEFERRED))) {
+      const key = filedKeyOf(row);
+      // a key that is not filed yet is pending, and gets a visit for that
+      const heads = (range.lo === 0n || container.store.umem.has(rows.filedKey(range.lo, key))) && this.log.headsOf(key);
+      const isDone = !heads || (await visit(heads.object, heads.dkey, this.since));
+      if (isDone && isLast) rows.remove(row);
+      if (pacer.spend('scan')) await pacer.pause();
+    }
+  }
+
+  /** The intervals under which a key that this pass removes may have a row. */
+  private get filedUnder(): Epoch[] {
+    const { range, container } = this.work;
+    return [...(range.lo > 0n ? [range.lo] : []), ...(container.usage.reclaimable.hasDeferred ? [DEFERRED.lo] : [])];
+  }
+
   /** An interval that begins inside the range followed a snapshot that is gone. Only its keys can hide what that snapshot retained. */
   private async joinIntervals(visit: KeyVisit): Promise<void> {
     const { range, pacer, container } = this.work;
@@ -126,15 +146,16 @@ export class ChangePass {
   }
 
   private async visitKey(changed: ChangedKey, since: Epoch, visit: KeyVisit): Promise<'done' | 'busy' | 'gone'> {
-    const { container, range } = this.work;
+    const { container } = this.work;
     const heads = this.log.headsOf(changed);
     const isDone = !heads || (await visit(heads.object, heads.dkey, since));
     const keepsChanges = (this.work.flags & AggregateFlag.KEEP_CHANGES) !== 0;
-    if (changed.sortKey.length === 0 && !keepsChanges) await this.forgetRemovedDkeys(changed);
+    if (changed.sortKey.length === 0 && !keepsChanges)
+      for (const interval of this.filedUnder) await this.forgetRemovedDkeys(interval, changed);
     if (heads?.dkey && isDone) this.noteLaterCreation(heads.object, heads.dkey);
     const isThere = heads && [heads.object, heads.dkey].every((head) => !head || container.heads.current(head)?.no === head.no);
     if (isThere || keepsChanges || this.log.headsOf(changed)) return isDone ? 'done' : 'busy';
-    if (range.lo > 0n) container.store.umem.remove(this.log.rows.filedKey(range.lo, changed));
+    for (const interval of this.filedUnder) container.store.umem.remove(this.log.rows.filedKey(interval, changed));
     return 'gone';
   }
 
@@ -146,11 +167,10 @@ export class ChangePass {
   }
 
   /** Otherwise short-lived objects would fill the interval after an old snapshot. */
-  private async forgetRemovedDkeys(object: ChangedKey): Promise<void> {
-    const { range, pacer } = this.work;
-    if (range.lo === 0n) return;
+  private async forgetRemovedDkeys(interval: Epoch, object: ChangedKey): Promise<void> {
+    const { pacer } = this.work;
     const { rows } = this.log;
-    const prefix = rows.filedKey(range.lo, object);
+    const prefix = rows.filedKey(interval, object);
     for (const row of rows.scan({ from: prefix.copy(), to: prefix.toPrefixEnd().copy() })) {
       if (!this.log.headsOf(filedKeyOf(row))) rows.remove(row);
       if (pacer.spend('scan')) await pacer.pause();

@@ -18,6 +18,13 @@ export interface AggregateOptions extends SliceOptions {
   readonly flags?: number;
   /** How much of an array is merged together. */
   readonly window?: MergeWindow;
+  /** Leaves large extents in place while little of them is covered, and records their keys for `compacts`. */
+  readonly defersRewrites?: boolean;
+  /**
+   * With `valuesOnly`: visits the keys with deferred rewrites instead of the changed ones. Call it for each interval between snapshots. The
+   * call with `isLast` forgets the keys.
+   */
+  readonly compacts?: { readonly isLast: boolean };
   /**
    * Values alone go, or are merged: keys and punches stay, since they are being compared with those of another replica. The highest aggregated
    * epoch stays where it is. What was not modified after `since` needs no work.

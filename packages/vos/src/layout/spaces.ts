@@ -11,7 +11,7 @@
  *   USAGE       · container no                            → used and stored bytes
  *   USAGE       · container no, oid as in OBJECT          → (empty) object whose use has to be counted again
  *   CHANGE      · container no, COMPLETE                  → (empty) the change log covers the whole history
- *   CHANGE      · container no, FILED, first epoch of an interval, oid, sort key → (empty) changed in that interval
+ *   CHANGE      · container no, FILED, first epoch of an interval, oid, sort key → (empty) changed in that interval; epoch 0: has a deferred rewrite
  *   CHANGE      · container no, PENDING, first epoch of a tick, no → changes that are not aggregated yet
  *   CHANGE      · container no, ABORTED, epoch            → (empty) a transaction was rolled back
  *   FREE        · block                                   → blocks (free extents of the data file)

@@ -18,6 +18,8 @@ interface Step {
  * not stored, and includes what snapshots retain until aggregation has passed over that.
  */
 export class Reclaimable {
+  /** Aggregation has deferred rewrites that would free more: the change log has their keys. */
+  hasDeferred = false;
   private bytes = 0;
   private newest: Epoch = 0n;
   /** What aggregation has passed. */

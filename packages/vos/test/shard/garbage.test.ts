@@ -1,4 +1,5 @@
 import { EPOCH_MAX } from '@daos/common';
+import { until } from '@daos/gurt/testing';
 
 import type { GcSlice, GcTurns } from '../../src/garbage.js';
 import type { VosContainer } from '../../src/index.js';
@@ -179,27 +180,56 @@ describe('beside other work', () => {
     expect(ended).toBe(2);
   });
 
+  it('rests between slices and forces no flush, until a writer needs the space', async () => {
+    await test.pool.close();
+    let wake: (() => void) | undefined;
+    const calls: string[] = [];
+    const gcTurns = (): GcTurns => ({
+      yield: async () => void calls.push('yield'),
+      pace: () => new Promise((resolve) => (calls.push('pace') < 3 ? resolve() : (wake = resolve))),
+      wakeup: () => wake?.(),
+      end: () => void calls.push('end'),
+    });
+    test.pool = await poolOpen({
+      dir: test.dir,
+      uuid: test.uuid,
+      gcTurns,
+      onLogWrite: () => void (calls.length > 0 && calls.push('flush')),
+    });
+    await test.pool.settled();
+    calls.length = 0;
+    await test.pool.containerDestroy(container.uuid);
+    await until(() => wake !== undefined);
+    expect(calls.splice(0).slice(0, 3)).toEqual(['pace', 'pace', 'pace']);
+    expect(test.pool.hastenRelease('nvme')).toBe(true);
+    await until(() => calls.includes('end'));
+    expect(calls).not.toContain('pace');
+    expect(freed()).toEqual({ ...ALL, conts: 1 });
+  });
+
   it('goes slowly while somebody writes, faster when nobody does, and fastest when somebody waits for it', async () => {
     await test.pool.close();
     const beganMs = performance.now();
     const slices: GcSlice[] = [];
-    let beforeSlice = (): void => undefined;
-    const gcTurns = (): GcTurns => ({ yield: async () => beforeSlice(), end: () => undefined });
+    let grant = (): void => undefined;
+    const gcTurns = (): GcTurns => ({
+      yield: () => new Promise((resolve) => (grant = resolve)),
+      wakeup: () => grant(),
+      end: () => undefined,
+    });
     test.pool = await poolOpen({ dir: test.dir, uuid: test.uuid, gcTurns, onGcSlice: (slice) => slices.push(slice) });
     await test.pool.settled();
     const object = new TestObject(test.pool.containerOpen(container.uuid), unitOid(9));
     const nextSlice = async (): Promise<string | undefined> => {
       const { length } = slices;
+      grant();
       while (slices.length === length) await new Promise((resolve) => setImmediate(resolve));
       return slices[length]?.pace;
     };
-    let epoch = 1n;
-    beforeSlice = () => void object.updateSingle(epoch++, bytes('d'), bytes('a'), 'x');
-    const removal = test.pool.containerOpen(container.uuid).objectDelete(unitOid(0));
+    await test.pool.containerOpen(container.uuid).objectDelete(unitOid(0));
+    const update = object.updateSingle(1n, bytes('d'), bytes('a'), 'x');
     expect(await nextSlice()).toBe('slack');
-    beforeSlice = () => undefined;
-    await removal;
-    await nextSlice();
+    await update;
     expect(await nextSlice()).toBe('tight');
     await test.pool.settled();
     expect(slices.at(-1)?.pace).toBe('max');
