@@ -13,7 +13,7 @@ import { vosChanges } from '@daos/vos/internal';
 import type { StripeEncoding } from '../src/ds/aggregate/encoding.js';
 import type { AggregatorTurns, ContHistory } from '../src/ds/aggregate/host.js';
 import { TURN_MS } from '../src/ds/aggregate/pass.js';
-import { AGGREGATOR_TIMING, PoolAggregator, SLOWED_REST_MS } from '../src/ds/aggregate/pool_aggregator.js';
+import { AGGREGATOR_TIMING, PoolAggregator } from '../src/ds/aggregate/pool_aggregator.js';
 
 const GAP = 5n;
 const OID = { oid: { oid: { hi: 0n, lo: 1n }, shard: 0, layoutVersion: 1 } };
@@ -76,7 +76,7 @@ describe('aggregation of a pool on one target', () => {
           return { now: leaderNow(), ...history };
         },
       },
-      { ...AGGREGATOR_TIMING, gap: GAP, lazyRestMs: 1, busyRestMs: 1 },
+      { ...AGGREGATOR_TIMING, gap: GAP, lazyRestMs: 1 },
     );
   });
   afterEach(async () => {
@@ -329,7 +329,7 @@ describe('aggregation of a pool on one target', () => {
     expect(await read(15n)).toBe('');
   });
 
-  it.each(['lazy', 'time'] as const)('rests only shortly beside clients whom the history of a container slows: %s', async (mode) => {
+  it.each(['lazy', 'time'] as const)('takes a larger share beside clients whom the history of a container slows: %s', async (mode) => {
     const other = uuidGenerate();
     await vos.containerCreate(other);
     await vos.containerOpen(other).update({ ...AT, epoch: 1n, iods: IODS, values: [Buffer.from('o')] });
@@ -338,10 +338,13 @@ describe('aggregation of a pool on one target', () => {
     await overwriteManyKeys();
     const rests: number[] = [];
     ownTurns.sleep = (ms) => Promise.resolve(void rests.push(ms));
+    const lags: number[] = [];
+    ownTurns.pace = (lag = 1) => Promise.resolve(void lags.push(lag));
     [reclaim, isIdle, now] = [mode, false, 1000n + GAP];
     await aggregator.round();
     expect([container.query().hae, questions.includes(other)]).toEqual([1000n, mode === 'time']);
-    expect(rests).toContain(SLOWED_REST_MS);
+    expect(rests).toEqual([]);
+    expect(lags[0]).toBeGreaterThan(1);
   });
 
   const freeShare = (): number => vos.query().scm.freeBytes / vos.query().scm.totalBytes;
@@ -459,6 +462,7 @@ describe('aggregation of a pool on one target', () => {
           supersededEpoch: () => 0n,
           hastenRelease: () => false,
           containersToBackfill: () => [],
+          containersToCompact: () => [],
           containerOpen: (of) => Object.assign(vos.containerOpen(of), { aggregate: () => Promise.reject(damaged) }),
         },
         cellRecords: () => Promise.resolve(4096),

@@ -23,5 +23,5 @@ export const engineSideModule: EngineModule = {
 /** Containers whose history is aggregated after a second instead of twenty, so that much of it is while data move. */
 export const fastContModule = contModuleWith({
   gap: nsToHlc(1_000_000_000n),
-  timing: { roundMs: 100, pressureRoundMs: 20, busyRestMs: 5 },
+  timing: { roundMs: 100, pressureRoundMs: 20 },
 });

@@ -31,6 +31,7 @@ export interface AggregatorHost {
     | 'uuid'
     | 'containersChanged'
     | 'containersToBackfill'
+    | 'containersToCompact'
     | 'containerOpen'
     | 'containerUsage'
     | 'query'
@@ -56,14 +57,13 @@ export interface AggregatorHost {
 }
 
 /** What aggregation needs of its request handle: see `SchedRequest`. */
-export type AggregatorTurns = Pick<SchedRequest, 'yield' | 'sleep' | 'wakeup' | 'abort' | 'whileAsleep' | 'end'>;
+export type AggregatorTurns = Pick<SchedRequest, 'yield' | 'pace' | 'sleep' | 'wakeup' | 'abort' | 'whileAsleep' | 'end'>;
 
 export interface AggregatorTiming {
   /** Age, as a span of epochs, below which nothing is touched. */
   readonly gap: Epoch;
   readonly roundMs: number;
   readonly pressureRoundMs: number;
-  /** Rests between slices beside client I/O. */
+  /** Between the slices of a pass that waits for an idle target. */
   readonly lazyRestMs: number;
-  readonly busyRestMs: number;
 }

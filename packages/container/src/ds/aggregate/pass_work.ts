@@ -6,6 +6,7 @@ import { vosChangesBackfill, vosNeedsAggregation, vosTracksChanges } from '@daos
 import { untilAborted } from '../background.js';
 import type { AggregatorHost, ContHistory } from './host.js';
 import type { Pace, Pass } from './pass.js';
+import type { SpacePressure } from './pressure.js';
 import type { Progress } from './progress.js';
 import { aggregationSteps } from './ranges.js';
 import { FAILURE_REST_MS } from './rests.js';
@@ -25,6 +26,7 @@ export class PassWork {
     private readonly host: AggregatorHost,
     private readonly gap: Epoch,
     private readonly progress: Progress,
+    private readonly pressure: SpacePressure,
     /** Called between slices. */
     private readonly pace: (pass: Pass) => Promise<Pace>,
   ) {
@@ -70,10 +72,13 @@ export class PassWork {
         const upper = this.upperBound(history);
         const isEncoded = await this.encode(uuid, upper, pass);
         const isAggregated = await this.steps(uuid, history, upper, pass);
+        const isCompacted = await this.compact(uuid, history, upper, pass);
+        if (isCompacted) this.progress.uncompacted.delete(uuid);
+        else this.progress.uncompacted.add(uuid);
         // a pass beside a hold leaves the keys, and none covers a snapshot that was deleted meanwhile
         const passedTo = this.progress.isHeld || this.progress.notified.has(uuid) ? 0n : upper;
         if (!isAggregated && wasNotified) this.progress.notified.add(uuid);
-        if (!isAggregated || !isEncoded) {
+        if (!isAggregated || !isEncoded || !isCompacted) {
           this.progress.resting.incomplete(uuid, passedTo);
           return;
         }
@@ -129,6 +134,25 @@ export class PassWork {
     }
   }
 
+  /** Does the deferred rewrites if space is short. False when some are left for later. */
+  private async compact(uuid: Uuid, { snapshots }: ContHistory, upper: Epoch, pass: Pass): Promise<boolean> {
+    const { vos } = this.host;
+    if (!this.pressure.isShort || this.progress.isHeld || !vos.containersToCompact().includes(uuid)) return true;
+    const container = vos.containerOpen(uuid);
+    try {
+      // with a slower clock than the last pass had, it would miss some
+      if (upper < container.query().hae) return false;
+      const steps = aggregationSteps({ hae: 0n, snapshots, upper, isFullScan: false });
+      for (const [index, { range }] of steps.entries()) {
+        const options = { valuesOnly: { since: range.lo - 1n }, compacts: { isLast: index === steps.length - 1 } };
+        if (!(await this.step(container, range, { ...options, ...this.slicesOf(pass) }))) return false;
+      }
+      return true;
+    } finally {
+      container.close();
+    }
+  }
+
   private hasLostSnapshot(container: VosContainer, { snapshotDeleted }: ContHistory): boolean {
     // an earlier run of the engine that was through with it has left a later epoch as aggregated
     return snapshotDeleted > container.query().hae && snapshotDeleted > (this.followedUp.get(container.uuid) ?? 0n);
@@ -157,7 +181,8 @@ export class PassWork {
     const startMs = performance.now();
     try {
       const cellRecords = this.cellRecords.get(container.uuid) ?? 0;
-      return await container.aggregate(range, { ...options, stripeOf: (oid) => stripeOf(oid, cellRecords) });
+      const defersRewrites = !options.compacts && !this.pressure.isShort;
+      return await container.aggregate(range, { ...options, defersRewrites, stripeOf: (oid) => stripeOf(oid, cellRecords) });
     } catch (error) {
       if (!isDaosError(error, 'CSUM')) throw error;
       log.error(`container ${container.uuid}: ${error.message}`);

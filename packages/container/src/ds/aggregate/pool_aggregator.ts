@@ -15,11 +15,8 @@ export const AGGREGATOR_TIMING: Omit<AggregatorTiming, 'gap'> = {
   roundMs: 2000,
   pressureRoundMs: 200,
   lazyRestMs: 1000,
-  busyRestMs: 50,
 };
 
-/** Between slices of a container that its history slows or bloats. Without a rest, each request of its clients would wait for a slice. */
-export const SLOWED_REST_MS = 4;
 /** Passes under way at a time: each may hold a merge window and its visited keys in memory. */
 const PASSES_MAX = 8;
 
@@ -31,7 +28,7 @@ const log = getLogger('cont');
  * Aggregates the containers of one pool on one target, round after round, until it is stopped.
  *
  * A round starts a `Pass` for each container that `Schedule` finds due, if the property `reclaim` permits it. Passes take turns, so a long
- * one delays no other, and pause between slices for client I/O.
+ * one delays no other, and beside clients they keep to the target's budget (`SchedRequest.pace`).
  *
  * After an upgrade, a container's first pass completes its change log. That depends neither on `reclaim` nor on an idle target.
  */
@@ -55,7 +52,7 @@ export class PoolAggregator {
   ) {
     this.pressure = new SpacePressure(host.vos);
     this.schedule = new Schedule(host, timing.gap, this.progress, this.pressure);
-    this.work = new PassWork(host, timing.gap, this.progress, (pass) => this.pace(pass));
+    this.work = new PassWork(host, timing.gap, this.progress, this.pressure, (pass) => this.pace(pass));
   }
 
   start(): void {
@@ -96,7 +93,7 @@ export class PoolAggregator {
   private hasten(tier: VosTier, isMeant: (container: Uuid) => boolean): boolean {
     const joining = [...this.passes].filter(([, { lostSnapshot }]) => lostSnapshot).map(([uuid]) => uuid);
     if (this.host.reclaim() === 'disabled' || !this.schedule.freeing(tier, joining).some(isMeant)) return false;
-    if (!this.pressure.isShort) this.host.turns.wakeup();
+    if (this.isDormant || !this.pressure.isShort) this.host.turns.wakeup();
     this.pressure.writerWaits();
     return true;
   }
@@ -156,6 +153,7 @@ export class PoolAggregator {
 
   /** One round, until no pass is under way; for tests also from outside. */
   async round(): Promise<void> {
+    this.schedule.beginRound();
     await this.startPasses();
     let lookedAtMs = performance.now();
     while (this.passes.size > 0) {
@@ -186,6 +184,8 @@ export class PoolAggregator {
       while (this.passes.size >= PASSES_MAX) await this.continuePasses();
       if (this.stopped.signal.aborted || this.progress.holds.isAll) return;
       if (!this.host.isDeparting(uuid)) await this.newPass(uuid, urgent.has(uuid), (pass) => this.work.aggregate(uuid, pass)).turn();
+      // it may have ended within its first slice, and so without a rest
+      if (!this.passes.has(uuid)) await this.awaitShare();
     }
   }
 
@@ -228,18 +228,17 @@ export class PoolAggregator {
 
   private async pace(pass: Pass): Promise<Pace> {
     await pass.makeWay();
-    const reclaim = this.host.reclaim();
-    const { turns } = this.host;
     if (pass.signal.aborted) return 'stop';
-    if (this.pressure.isShort || this.host.isIdle()) {
-      await turns.yield();
-      return 'tight';
+    if (!pass.isUrgent && this.waitsForIdle()) {
+      await this.host.turns.sleep(this.timing.lazyRestMs);
+      return 'slack';
     }
-    if (pass.isUrgent) {
-      await turns.sleep(SLOWED_REST_MS);
-      return 'tight';
-    }
-    await turns.sleep(reclaim === 'lazy' ? this.timing.lazyRestMs : this.timing.busyRestMs);
-    return 'slack';
+    await this.awaitShare();
+    return 'tight';
+  }
+
+  private awaitShare(): Promise<void> {
+    const { turns } = this.host;
+    return this.pressure.isShort ? turns.yield() : turns.pace(this.schedule.lag());
   }
 }

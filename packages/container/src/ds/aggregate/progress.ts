@@ -13,6 +13,8 @@ export class Progress {
   readonly transformed = new Set<Uuid>();
   /** Containers with stripes that had to wait. */
   readonly unencoded = new Set<Uuid>();
+  /** Containers whose deferred rewrites could not be completed, so that no writer should wait for them. */
+  readonly uncompacted = new Set<Uuid>();
   /** Beside a hold: up to where values were aggregated. */
   readonly valuesTo = new Map<Uuid, Epoch>();
 
@@ -42,6 +44,7 @@ export class Progress {
   }
 
   forget(container: Uuid): void {
-    for (const known of [this.resting, this.notified, this.transformed, this.unencoded, this.valuesTo]) known.delete(container);
+    for (const known of [this.resting, this.notified, this.transformed, this.unencoded, this.uncompacted, this.valuesTo])
+      known.delete(container);
   }
 }
