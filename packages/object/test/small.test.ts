@@ -1,6 +1,7 @@
 import { DaosError, IodType, ObjectType, objectClassByName, objectIdEncode, type Iod, type ObjectClass } from '@daos/common';
 
 import { FIRST_DKEY, encodeChunk, withBoundMark } from '../src/bound.js';
+import { livenessOf } from '../src/dc/hedge/liveness.js';
 import { DcTx, NearIds, dcObjDump, dcObjFetchLinked, dcObjFetchMany, dcObjOpen, dcObjPunch } from '../src/dc/index.js';
 import { dcObjFetch, dcObjUpdate, dcSessionOpen, dcTxRun, type DcObject, type ObjOptions } from '../src/dc/index.js';
 import { LeaseLevel } from '../src/rpc.js';
@@ -160,6 +161,13 @@ describe.each([
     expect(calls.filter((name) => name !== 'OBJ_TGT_CPD').length).toBeLessThanOrEqual(8);
     for (const chunk of [1n, 2n, 3n, 4n]) expect((await dcObjFetch(large, encodeChunk(chunk), extent(0n, 1)))[0]?.size).toBe(0);
   });
+});
+
+it('still batches the reads of a target that has missed a probe, if no other has the data', async () => {
+  const holder = newHolder('S1');
+  await write(await link(holder, 'S1', 'near'), 'text');
+  livenessOf(holder.cont.pool).hedge.isHung = () => true;
+  expect([await read(holder), calls]).toEqual([[4n, 'text'], [LINKED]]);
 });
 
 it('takes no answer about shards from a replica that stands in for their target', async () => {

@@ -6,6 +6,7 @@ import type { RpcCaller } from '@daos/cart';
 import { daosInit, type Daos, type Pool } from '@daos/client';
 import { dfsCheck, dfsMount, type Dfs } from '@daos/dfs';
 import { Keyspace } from '@daos/dfs/keyspace';
+import { DcLease } from '@daos/object/dc';
 import { TxOpKind } from '@daos/object/rpc';
 
 import { TempSystem } from '../../src/index.js';
@@ -16,6 +17,26 @@ const FILES = 300;
 const NAMES = Array.from({ length: FILES }, (_, i) => `d${i % 2}/f${i}`);
 const FEW = NAMES.slice(0, 20);
 const ROOT = { uid: 0, gid: 0, gids: [0] };
+
+/** Runs reads as if no time passed: their uses of a directory are frequent enough for a lease, and one that was granted does not expire. */
+async function withLastingLeases<T>(read: () => Promise<T>): Promise<T> {
+  const { prototype } = DcLease;
+  const { covers } = prototype;
+  const granted = new Set<DcLease>();
+  const asking: Promise<unknown>[] = [];
+  prototype.covers = function (epoch) {
+    if (granted.has(this)) return true;
+    const isCovered = covers.call(this, epoch);
+    asking.push(this.ask(this.newHolder()).then((grant) => grant && granted.add(this)));
+    return isCovered;
+  };
+  try {
+    return await read();
+  } finally {
+    prototype.covers = covers;
+    await Promise.all(asking);
+  }
+}
 
 describe('small files on four targets', () => {
   let temp: TempSystem;
@@ -43,10 +64,12 @@ describe('small files on four targets', () => {
     return cost;
   }
 
-  /** The cheapest call has met no conflict, and no expired lease of a directory. */
+  /** The cheapest call has met no conflict, and has had the leases of its directories. */
   async function costOfEach(work: (name: string) => Promise<unknown>) {
-    const costs = [];
-    for (const name of FEW) costs.push(await costOf(() => work(name)));
+    const costs: Awaited<ReturnType<typeof costOf>>[] = [];
+    await withLastingLeases(async () => {
+      for (const name of FEW) costs.push(await costOf(() => work(name)));
+    });
     const [reads, commits] = [costs.map((cost) => cost.reads), costs.map((cost) => cost.commits)];
     return { reads: Math.min(...reads), commits: Math.min(...commits), writers: Math.max(...costs.map((cost) => cost.writers)) };
   }

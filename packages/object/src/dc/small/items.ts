@@ -98,7 +98,9 @@ function placeItem({ obj, dkey, group: given }: Item, index: number): Placed | u
   if (!source.replicas.every((replica) => isReadable(replica) && replica.rank >= 0)) return undefined;
   const hash = obj.isRedundant ? obj.hashOf(group, dkey) : 0n;
   const place = obj.erasure ? source.replicas.find(({ shard }) => shard === sole?.shards[0]) : leaderOf(source, hash);
-  return !place || source.silentRanks.has(place.rank) || isHung(source, place) ? undefined : { obj, dkey, index, group, hash, place };
+  if (!place || source.silentRanks.has(place.rank)) return undefined;
+  // Without redundancy, the single reads would go to the same target, which may only have been busy.
+  return obj.isRedundant && isHung(source, place) ? undefined : { obj, dkey, index, group, hash, place };
 }
 
 function routeOf({ obj, group, hash, place }: Placed): ReplicaRoute | undefined {
