@@ -117,7 +117,7 @@ describe.each([
       await session.withGrants(async (grants) => {
         const [found] = await dcObjFetchLinked(holder, [NAME], [ENTRY], { ...LINK, grants });
         expect(found?.array?.content?.toString()).toBe('one');
-        if (found?.array?.grant) await session.adopt(lease, found.array.grant, grants);
+        if (found?.array?.grant) await session.adopt([[lease, found.array.grant]], grants);
       });
       const counts = ['OBJ_FETCH_LEASED', 'OBJ_ACQUIRE'].map((rpc) => calls.filter((name) => name === rpc).length);
       expect([lease.level, ...counts]).toEqual([LeaseLevel.SHARED, where === 'near' ? 1 : 2, array.objectClass.groupSize - 1]);

@@ -9,6 +9,8 @@ async function mounted() {
   const { store, kernel, used } = mount;
   const find = (name: string) => kernel.find(used, ROOT_ID, name);
   const cat = (name: string) => mount.run(async () => String(await kernel.read(await kernel.open(await find(name), false))));
+  // Sweeps find nothing, so each file takes a lookup of its own.
+  store.listNames = () => Promise.resolve({ names: [], next: undefined });
   for (const name of NAMES.slice(50)) await cat(name);
   const seen = { reads: 0, contents: 0, inFlight: (): Promise<unknown> => Promise.resolve() };
   const [read, readEntries] = [store.read.bind(store), store.readEntries.bind(store)];

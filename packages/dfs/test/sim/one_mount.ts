@@ -22,14 +22,14 @@ export class OneMount {
   readonly other = new SimStore(this.otherProcess, this.cluster, false);
 
   /** `files`: the root's files, with their content. */
-  constructor(durability: Durability, files: Readonly<Record<string, string>>) {
+  constructor(durability: Durability, files: Readonly<Record<string, string>>, nodesMax = 1000) {
     const { container } = this.cluster;
     for (const [i, [name, text]] of Object.entries(files).entries()) {
       const inode = inodeOf(S_IFREG | 0o644, { hi: BigInt(2 + i), lo: 0n });
       container.commit(createEntry(ROOT, name, inode));
       container.object(inode.oid).write(0, Buffer.from(text), container.nextEpoch());
     }
-    this.kernel = new ModelKernel(this.process, this.store, durability, 1000);
+    this.kernel = new ModelKernel(this.process, this.store, durability, nodesMax);
   }
 
   /** The root's files as they are stored. */

@@ -138,11 +138,11 @@ export class SimStore implements VfsStore, SessionTransport {
     );
   }
 
-  listNames(directory: ObjectId, anchor: Uint8Array | undefined) {
+  listNames(directory: ObjectId, anchor: Uint8Array | undefined, limit = PAGE_NAMES) {
     return this.get({ oid: directory }, () => {
       const all = [...this.container.object(directory).entries.keys()].sort().map((name) => Buffer.from(name));
       const left = all.filter((name) => !anchor || name.compare(anchor) >= 0);
-      return { names: left.slice(0, PAGE_NAMES), next: left[PAGE_NAMES] };
+      return { names: left.slice(0, limit), next: left[limit] };
     });
   }
 

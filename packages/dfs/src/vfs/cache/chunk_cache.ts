@@ -9,6 +9,9 @@ const CHUNKS_MAX = 4096;
 const CHUNK_BYTES_MAX = 64 << 10;
 /** Files of up to `CHUNK_BYTES_MAX` that were read ahead: at most 16 MiB. */
 const FILES_MAX = 256;
+/** Pinned files may take this much, and this share of the inode cache. */
+const PINNED_BYTES_MAX = 64 << 20;
+const PINNED_NODES_SHARE = 1 / 4;
 /** Chunks that may be fetched in a row without a hit. */
 const CREDIT_MAX = 256;
 /** A hit saves an RPC, which costs about as much as the unneeded bytes of this many chunks. */
@@ -34,6 +37,11 @@ interface Found {
   readonly hasHoles: boolean;
 }
 
+/** Whether a file has content, and so little that it is read ahead. */
+export function isSmall({ content: { size } }: Node): boolean {
+  return size > 0n && size <= CHUNK_BYTES_MAX;
+}
+
 /**
  * The checksum chunks of recent small reads. A target has to read and verify a whole chunk for any part of it, so a read that lies within
  * one fetches all of it, and later reads of that chunk need no RPC. A chunk is valid under the file's lease, until this client stores a change.
@@ -44,6 +52,9 @@ export class ChunkCache {
   private readonly chunks: LruMap<string, Chunk>;
   /** Whole files by node ID, until they are read to their end. They are valid as chunks are. */
   private readonly files = new LruMap<number, Chunk>(FILES_MAX);
+  /** Files that no other displaces; undefined until their content comes. */
+  private readonly pinned = new Map<number, Chunk | undefined>();
+  private pinnedBytes = 0;
   /** The buffer of the chunk that was evicted last. */
   private spare: Buffer | undefined;
   private credit = CREDIT_MAX;
@@ -92,7 +103,32 @@ export class ChunkCache {
 
   /** Whether `readAhead` would save a later read its RPC. */
   lacksFile(node: Node): boolean {
-    return node.content.size > 0n && node.content.size <= CHUNK_BYTES_MAX && !this.fileOf(node);
+    return isSmall(node) && !this.hasFile(node);
+  }
+
+  hasFile(node: Node): boolean {
+    return this.fileOf(node) !== undefined;
+  }
+
+  /** Whether so many more files could be pinned, whatever their sizes. */
+  canPin(files: number): boolean {
+    const filesMax = this.context.cache.nodesMax * PINNED_NODES_SHARE;
+    return this.pinned.size + files <= filesMax && this.pinnedBytes + files * CHUNK_BYTES_MAX <= PINNED_BYTES_MAX;
+  }
+
+  pin(node: Node): void {
+    const file = this.fileOf(node);
+    this.files.delete(node.id);
+    this.pinned.set(node.id, undefined);
+    if (file) this.keep(node, file.buffer, file.at);
+  }
+
+  unpin({ id }: Node): void {
+    const file = this.pinned.get(id);
+    this.pinned.delete(id);
+    if (!file) return;
+    this.pinnedBytes -= file.length;
+    this.files.set(id, file);
   }
 
   /** Fetches all of small files, whose sizes are known under their leases. */
@@ -104,7 +140,7 @@ export class ChunkCache {
       if (contents?.[i]) return this.keep(node, contents[i], at);
       const buffer = Buffer.allocUnsafe(sizes[i] as number);
       const { length, hasHoles } = await store.read(node.inode, buffer, 0n);
-      if (!hasHoles) this.files.set(node.id, { buffer, length, at });
+      if (!hasHoles) this.keep(node, buffer.subarray(0, length), at);
     };
     await Promise.all(nodes.map((node, i) => read(node, i).catch(onError)));
   }
@@ -119,12 +155,19 @@ export class ChunkCache {
   }
 
   /** Takes in a whole file as it was after the tick `at`. It is copied, so that it does not keep a reply alive. */
-  keep(node: Node, content: Buffer, at: number): void {
-    if (content.length > 0) this.files.set(node.id, { buffer: Buffer.from(content), length: content.length, at });
+  keep({ id }: Node, content: Buffer, at: number): void {
+    const { length } = content;
+    if (length === 0) return;
+    if (!this.pinned.has(id)) return this.files.set(id, { buffer: Buffer.from(content), length, at });
+    // A part of Node's buffer pool would keep all of its slab.
+    const buffer = Buffer.allocUnsafeSlow(length);
+    content.copy(buffer);
+    this.pinnedBytes += length - (this.pinned.get(id)?.length ?? 0);
+    this.pinned.set(id, { buffer, length, at });
   }
 
   private fileOf(node: Node): Chunk | undefined {
-    const file = this.files.peek(node.id);
+    const file = this.files.peek(node.id) ?? this.pinned.get(node.id);
     return file && this.isValid(node, file.at) ? file : undefined;
   }
 

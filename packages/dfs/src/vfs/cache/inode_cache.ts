@@ -23,13 +23,13 @@ export type OnRecall = (subject: Node | Holder, level: LeaseLevel, isLost: boole
 export class InodeCache {
   readonly root: Node;
   readonly leases: LeaseSession;
+  readonly nodesMax: number;
   /** In the order in which they are considered for eviction. */
   private readonly byId = new Map<NodeId, Node>();
   private readonly byOid = new Map<bigint, Node>();
   /** The dkeys of the superblock's object. */
   private readonly singles = new Map<string, Holder>();
   private readonly loose = new Set<Dentry>();
-  private readonly nodesMax: number;
   private lastId = ROOT_ID - 1;
   private lastNs = 0n;
   private trimmer: Timer | undefined;
@@ -247,7 +247,7 @@ export class InodeCache {
     let left = 2 * this.byId.size;
     for (const node of this.byId.values()) {
       if (left-- === 0 || this.byId.size - referenced.length <= target) break;
-      const isCandidate = !node.isRecentlyUsed && this.isIdle(node);
+      const isCandidate = !node.isRecentlyUsed && !node.unreadIn && this.isIdle(node);
       node.isRecentlyUsed = false;
       if (isCandidate && node.lookups === 0) {
         this.evict(node);

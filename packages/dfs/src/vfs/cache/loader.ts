@@ -22,6 +22,8 @@ const LISTING_MISSES = [8, 32, 128, 512];
 const NAMES_PER_MISS = 32;
 
 type Searched = Pick<Entry, 'name' | 'inode'>;
+/** Called before the file's content is kept. */
+type OnNewFile = (node: Node) => void;
 
 /** Reads facts from the store into the cache. */
 export class Loader {
@@ -73,9 +75,12 @@ export class Loader {
    * client alone keeps creating names is listed, so that it need not ask for each.
    */
   async lookUp(holder: Holder, name: Buffer, fileLevel?: LeaseLevel): Promise<void> {
+    const { chunks } = this;
     if (fileLevel === undefined) await this.entry(holder, name);
-    else if (fileLevel === LeaseLevel.NONE) await this.entryWithFile(holder, name, undefined);
-    else await this.cache.leases.withGrants((grants) => this.entryWithFile(holder, name, grants));
+    else {
+      const [found] = await this.files(holder, [name], fileLevel, chunks.expectsReads, () => chunks.fileLookedUp());
+      if (found instanceof Error) throw found;
+    }
     if (!holder.owner || holder.entries.get(keyOf(name))?.node || !this.cache.leases.holds(holder.lease, LeaseLevel.EXCLUSIVE)) return;
     if (!LISTING_MISSES.includes(++holder.misses)) return;
     let left = holder.misses * NAMES_PER_MISS;
@@ -85,6 +90,30 @@ export class Loader {
       // The lookup has its answer.
       if (!isDaosError(error)) throw error;
       getLogger('dfs').debug(`cannot list a directory after ${holder.misses} missing names: ${error.message}`);
+    }
+  }
+
+  /** As `entries`. The same requests describe the small files that are new to the cache, and lease them unless `level` is `NONE`. */
+  files(holder: Holder, names: readonly Buffer[], level: LeaseLevel, withContent: boolean, onNew: OnNewFile): Promise<ReadEntry[]> {
+    const read = (grants: ArrayLink['grants']): Promise<ReadEntry[]> => {
+      const link = (grants ?? this.isSnapshot) && withContent ? FileLink.CONTENT : FileLink.STAT;
+      return this.entriesWithFiles(holder, names, { grants, ...link }, onNew);
+    };
+    return level === LeaseLevel.NONE ? read(undefined) : this.cache.leases.withGrants(read);
+  }
+
+  /** A directory's names in pages, of which the last is the return value. It leaves the cache as it is. */
+  async *names(holder: Holder, limit: number): AsyncGenerator<Buffer[], Buffer[]> {
+    if (this.cache.isLeased(holder.completeAt, holder.lease)) {
+      const page: Buffer[] = [];
+      for (const { node, name } of holder.entries.values()) if (node && page.push(name) === limit) yield page.splice(0);
+      return page;
+    }
+    for (let anchor: Uint8Array | undefined; ;) {
+      const { names, next } = await this.store.listNames(holder.oid, anchor, limit);
+      if (!next) return names;
+      anchor = next;
+      yield names;
     }
   }
 
@@ -158,27 +187,31 @@ export class Loader {
     return first !== undefined && (await this.search(first, (oid) => wanted.has(objectIdToKey(oid)))) === 'found';
   }
 
-  private async entryWithFile(holder: Holder, name: Buffer, grants: ArrayLink['grants']): Promise<void> {
+  private async entriesWithFiles(holder: Holder, names: readonly Buffer[], link: ArrayLink, onNew: OnNewFile): Promise<ReadEntry[]> {
     const { cache, chunks, store } = this;
+    const { grants } = link;
     const at = cache.tick();
-    const link = (grants ?? this.isSnapshot) && chunks.expectsReads ? FileLink.CONTENT : FileLink.STAT;
-    const [found] = await store.readEntries(holder.oid, [name], { grants, ...link });
-    if (found instanceof Error) throw found;
-    // This client may have modified a file that it knows while the request was in flight.
-    const isNew = found && isFile(found.inode) && !cache.find(found.inode.oid);
-    cache.install(holder, keyOf(name), found, at);
-    if (!isNew) return;
-    chunks.fileLookedUp();
-    const [node, { small }] = [cache.find(found.inode.oid), found];
-    if (!node?.lease || !small || small.size > store.chunkSizeOf(node.inode)) return;
-    const read = cache.beginContentRead(node, at);
-    let isLeased = false;
-    if (grants && small.grant) {
-      await cache.leases.adopt(node.lease, small.grant, grants);
-      isLeased = grants.stands(small.grant) && cache.leases.holds(node.lease, LeaseLevel.SHARED);
+    const entries = await store.readEntries(holder.oid, names, link);
+    const files = entries.flatMap((found, i) => {
+      if (found instanceof Error) return [];
+      // This client may have modified a file that it knows while the request was in flight.
+      const isNew = found && isFile(found.inode) && !cache.find(found.inode.oid);
+      cache.install(holder, keyOf(names[i] as Buffer), found, at);
+      const node = isNew ? cache.find(found.inode.oid) : undefined;
+      if (!node?.lease) return [];
+      onNew(node);
+      const small = found?.small;
+      if (!small || small.size > store.chunkSizeOf(node.inode)) return [];
+      return { node, lease: node.lease, small, read: cache.beginContentRead(node, at) };
+    });
+    const granted = files.flatMap(({ lease, small: { grant } }) => (grant ? [[lease, grant] as const] : []));
+    if (grants && granted.length > 0) await cache.leases.adopt(granted, grants);
+    for (const { node, lease, small, read } of files) {
+      const isLeased = small.grant !== undefined && grants?.stands(small.grant) === true && cache.leases.holds(lease, LeaseLevel.SHARED);
+      cache.installContent(read, fileContent({ isInFirstGroup: true, ...small }), isLeased);
+      if (small.content && node.dataFloor < at) chunks.keep(node, small.content, isLeased ? cache.tick() : at);
     }
-    cache.installContent(read, fileContent({ isInFirstGroup: true, ...small }), isLeased);
-    if (small.content && node.dataFloor < at) chunks.keep(node, small.content, isLeased ? cache.tick() : at);
+    return entries;
   }
 
   /** Returns the nodes whose state the targets have not reported. */

@@ -140,6 +140,8 @@ export class Node {
   reads: ActiveRead[] | undefined;
   /** See `WalkAhead`. */
   loadingAhead: Promise<void> | undefined;
+  /** The `Sweep.unread` that has it. */
+  unreadIn: Set<Node> | undefined;
   /** This client's session has died with locks on it, or as its owner. All I/O fails until it is closed. */
   isFenced = false;
   /** While it is open and may be written: a tick at which it had not been removed. See `Removals`. */

@@ -97,8 +97,12 @@ export class ContainerStore implements VfsStore {
     return lookUp(this.object(directory), names, FIELDS, { shared: this.fs.shared, link });
   }
 
-  async listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }> {
-    const { items, next } = await this.object(directory).listDkeys(undefined, { limit: PAGE_NAMES, anchor });
+  async listNames(
+    directory: ObjectId,
+    anchor: Uint8Array | undefined,
+    limit = PAGE_NAMES,
+  ): Promise<{ names: Buffer[]; next: Uint8Array | undefined }> {
+    const { items, next } = await this.object(directory).listDkeys(undefined, { limit, anchor });
     return { names: items.map((key) => Buffer.from(key)), next };
   }
 

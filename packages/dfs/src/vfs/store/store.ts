@@ -133,7 +133,11 @@ export interface VfsStore {
 
   /** With `link`, the entries of small files may have `small`. */
   readEntries(directory: ObjectId, names: readonly Buffer[], link?: ArrayLink): Promise<ReadEntry[]>;
-  listNames(directory: ObjectId, anchor: Uint8Array | undefined): Promise<{ names: Buffer[]; next: Uint8Array | undefined }>;
+  listNames(
+    directory: ObjectId,
+    anchor: Uint8Array | undefined,
+    limit?: number,
+  ): Promise<{ names: Buffer[]; next: Uint8Array | undefined }>;
   readXattrs(entry: EntryName): Promise<Xattrs>;
   /** Decodes what `leases.acquire` has returned. */
   contentOf(inode: Inode, state: ObjectState): Content;

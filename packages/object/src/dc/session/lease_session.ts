@@ -292,10 +292,13 @@ export class LeaseSession {
     }
   }
 
-  /** Makes a shared lease of a grant that still stands. Only the other shards of its group are asked. It never rejects. */
-  async adopt(lease: ObjectLease, grant: LinkedGrant, grants: LinkedGrants): Promise<void> {
-    assert(lease.name === nameOf(grant.oid, undefined), 'a grant is adopted by the lease of its array');
-    if (grants.stands(grant)) await this.request([new LeaseRequest(lease, LeaseLevel.SHARED, grant)], LeaseLevel.SHARED, false);
+  /** Makes shared leases of the grants that still stand. Only the other shards of their groups are asked. It never rejects. */
+  async adopt(granted: readonly (readonly [ObjectLease, LinkedGrant])[], grants: LinkedGrants): Promise<void> {
+    const requests = granted.flatMap(([lease, grant]) => {
+      assert(lease.name === nameOf(grant.oid, undefined), 'a grant is adopted by the lease of its array');
+      return grants.stands(grant) ? new LeaseRequest(lease, LeaseLevel.SHARED, grant) : [];
+    });
+    await this.request(requests, LeaseLevel.SHARED, false);
   }
 
   private async request(requests: readonly LeaseRequest[], level: LeaseLevel, insists: boolean): Promise<(ObjectState | undefined)[]> {
