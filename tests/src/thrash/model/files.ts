@@ -17,10 +17,13 @@ export const HALVES: readonly Half[] = [0, 1];
 
 /** Users meet on these. */
 export const HOT_FILES: readonly ModelFile[] = SIZES.map((bytes, i) => ({ path: `hot/${i}`, bytes }));
+/** A data set: small files in one directory. */
+export const SAMPLES: readonly ModelFile[] = [2000, 2000, 2000, 8000, 8000, 8000].map((bytes, i) => ({ path: `set/${i}`, bytes }));
 /** The others change rarely, so that a loss is not overwritten. Their directories spread them over the targets. */
 export const FILES: readonly ModelFile[] = [
   ...HOT_FILES,
   ...[...SIZES, ...SIZES, ...SIZES].map((bytes, i) => ({ path: `cold${i}/file`, bytes })),
+  ...SAMPLES,
 ];
 export const LOCK_FILE = 'lock';
 

@@ -15,12 +15,13 @@ import { clone } from './owner/clone.js';
 import { increment } from './owner/increment.js';
 import { rollback } from './owner/rollback.js';
 import { snapshot } from './owner/snapshot.js';
+import { dataSet } from './users/data_set.js';
 import { interfaces } from './users/interfaces.js';
 import { lock } from './users/lock.js';
 import { openFile } from './users/open_file.js';
 
 export const OPERATIONS: readonly Operation[] = [
-  ...[...interfaces, openFile, lock],
+  ...[...interfaces, openFile, lock, dataSet],
   ...[snapshot, rollback, increment, clone],
   ...[resize, extend, drain, exclude, upgrade, replaceDisk, restartRank],
   ...[...processFaults, killHost, ...deviceFaults, fullDisk, fullPool, tightQuota],
