@@ -84,6 +84,7 @@ TEST(file_has_extended_attributes_holes_and_an_array)
 TEST(paths_change_attributes_and_sizes)
 {
 	dfs_sys_t  *sys;
+	size_t      sizes[] = {1, 1};
 	dfs_obj_t  *file;
 	struct stat st = {.st_size = 10, .st_mtim = {1234, 0}};
 	char        text[8];
@@ -116,6 +117,10 @@ TEST(paths_change_attributes_and_sizes)
 	size = sizeof(text);
 	OK(dfs_sys_read(sys, file, text, 1, &size, NULL));
 	EQUAL(size, 2);
+	OK(dfs_sys_mknod(sys, "/d/empty", 0600, 0, 0));
+	OK(dfs_sys_read_small(sys, 2, (const char *[]){"/d/empty", "/d/none"}, (void *[]){text, text + 1}, sizes));
+	EQUAL(sizes[0], 0);
+	EQUAL(sizes[1], SIZE_MAX);
 	EQUAL(dfs_sys_remove_type(sys, "/d/f", false, S_IFDIR, NULL), EINVAL);
 	OK(dfs_sys_remove_type(sys, "/d/f", false, S_IFREG, NULL));
 	OK(dfs_sys_umount(sys));

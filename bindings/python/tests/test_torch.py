@@ -3,9 +3,11 @@
 import io
 import os
 import threading
+from unittest.mock import Mock
 
 import pytest
 
+from pydaos._native.library import lib
 from pydaos.torch import Checkpoint, Dataset, IterableDataset
 from pydaos.torch._samples import share_of
 
@@ -48,6 +50,14 @@ def test_a_file_that_changed_after_the_scan_is_read_whole(fs, directory, root):
     fs.rm(f"{directory}/a")
     with pytest.raises(FileNotFoundError, match=f"{root}/a"):
         dataset.__getitems__([3, 0])
+
+
+def test_a_batch_takes_one_call_and_opens_only_its_large_files(monkeypatch, root):
+    dataset = Dataset("tank", "home", root)
+    for function in ("dfs_sys_read_small", "dfs_lookup"):
+        monkeypatch.setattr(lib, function, Mock(wraps=getattr(lib, function)))
+    assert dataset.__getitems__(range(5)) == list(FILES.values())
+    assert (lib.dfs_sys_read_small.call_count, lib.dfs_lookup.call_count) == (1, 1)
 
 
 def test_an_iterable_dataset_yields_each_sample_once(root):

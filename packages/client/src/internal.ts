@@ -2,7 +2,7 @@
 export { LAST_BACKUP_HOLD } from '@daos/container/dc';
 export type { ChangedObject } from '@daos/object/dc';
 export { ARRAY_AKEY } from './array/array_cells.js';
-export { readSmallArrays } from './array/small_arrays.js';
+export { fetchLinkedAcross, readSmallArrays } from './array/small_arrays.js';
 export {
   abortRewrite,
   beginRewrite,

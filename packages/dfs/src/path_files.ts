@@ -1,11 +1,24 @@
-import { DfsError, notRegularFile } from './error.js';
+import { objectIdEquals } from '@daos/common';
+import { forEachLimit } from '@daos/gurt';
+
+import { DfsError, dfsCall, notRegularFile } from './error.js';
 import type { FileSystem } from './file_system.js';
 import { DfsFile } from './handles/file.js';
+import { isFile } from './layout.js';
 import { pathText, type PathLike } from './name.js';
 import { createFile, type OpenOptions } from './names/create.js';
-import { FileLink } from './namespace/lookup.js';
+import { BrokenLinks, type Link } from './namespace/link.js';
+import { Fields, FileLink, isEntry, lookUpAcross } from './namespace/lookup.js';
 import { spotOf, type PathEntries } from './path_entries.js';
 import { ENTRY, TARGET, type PathWalker } from './path_walk.js';
+
+/** Only paths through directories that are not cached take requests. */
+const WALKS_IN_FLIGHT = 16;
+
+/** The last name of a path, and the links that lead to its directory. */
+interface PathEnd extends Pick<Link, 'folder' | 'name'> {
+  readonly links: readonly Link[];
+}
 
 export interface PathOpenOptions extends OpenOptions {
   /** Default true. False: a symlink at the end of the path is an error, as with `O_NOFOLLOW`. */
@@ -32,6 +45,45 @@ export class PathFiles {
       if (handle instanceof DfsFile) return small?.content ?? handle.readWhole(tx, small?.size);
       throw notRegularFile(handle.inode, 'open', pathText(path));
     });
+    return this.counted(content);
+  }
+
+  /**
+   * The content of regular files of up to 64 KiB, with one request per target, which also verifies the cached directories of the paths.
+   * Files that are stored apart from their entries share a second round trip. Each entry and file is read at a moment of its own.
+   * Undefined for a path that has to be read on its own, which also reports what is wrong with it.
+   */
+  async readManySmall(paths: readonly PathLike[]): Promise<(Buffer | undefined)[]> {
+    const ends: (PathEnd | undefined)[] = [];
+    await forEachLimit(paths.entries(), WALKS_IN_FLIGHT, async ([i, path]) => (ends[i] = await this.endOf(path)));
+    const files = ends.filter((end) => end !== undefined);
+    const links = [...new Set(files.flatMap((end) => end.links))];
+    const places = [...files, ...links];
+    const outcomes = await dfsCall('open', pathText(paths[0] ?? '/'), () => lookUpAcross(this.fs, places, Fields.INODE, FileLink.CONTENT));
+    const entries = new Map(outcomes.map((outcome, i) => [places[i], isEntry(outcome) ? outcome : undefined]));
+    const holds = (link: Link): boolean => {
+      const entry = entries.get(link);
+      return entry !== undefined && objectIdEquals(entry.oid, link.oid);
+    };
+    return ends.map((end) => {
+      const entry = end?.links.every(holds) ? entries.get(end) : undefined;
+      return this.counted(entry && isFile(entry.inode) ? entry.small?.content : undefined);
+    });
+  }
+
+  private endOf(path: PathLike): Promise<PathEnd | undefined> {
+    return dfsCall('open', pathText(path), async () => {
+      try {
+        const [{ folder, name, links, mustBeDirectory }] = await this.walker.walk([path], 'open', { end: 'name' });
+        return name && !mustBeDirectory ? { folder: folder.object, name: folder.entryPlace(name, 'open').name, links } : undefined;
+      } catch (error) {
+        if (error instanceof DfsError || error instanceof BrokenLinks) return undefined;
+        throw error;
+      }
+    });
+  }
+
+  private counted(content: Buffer | undefined): Buffer | undefined {
     if (!content) return undefined;
     for (const op of ['OPEN', 'GETSIZE'] as const) this.fs.metrics?.count(op);
     this.fs.metrics?.transferred('READ', content.length);

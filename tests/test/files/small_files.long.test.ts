@@ -1,5 +1,5 @@
 import { mkdirSync, readFileSync, writeFileSync } from 'node:fs';
-import { join } from 'node:path';
+import { dirname, join } from 'node:path';
 import { Readable } from 'node:stream';
 
 import type { RpcCaller } from '@daos/cart';
@@ -92,6 +92,21 @@ describe('small files on four targets', () => {
     expect(await costOfEach(async (name) => expect((await files.stat(`/${name}`)).size).toBe(BigInt(name.length)))).toEqual(read);
     expect(await costOfEach(async (name) => expect(await files.readFile(`/${name}`, 'utf8')).toBe(name))).toEqual(read);
     expect(await costOfEach((name) => files.remove(`/${name}`))).toEqual({ reads: 1, commits: 1, writers: 1 });
+  });
+
+  it('take one request per target as a batch of paths, which notices a replaced directory', async () => {
+    const paths = Array.from({ length: 24 }, (_, i) => `/set/d${i % 8}/f${i}`);
+    for (const path of paths) await files.mkdir(dirname(path), { recursive: true }).then(() => files.writeFile(path, path));
+    await using reader = await dfsMount(files.container);
+    const read = async (all: string[]) => (await reader.files.readManySmall(all)).map((content) => content?.toString());
+    for (const path of paths) await reader.stat(path);
+    expect((await costOf(async () => expect(await read(paths)).toEqual(paths))).reads).toBeLessThanOrEqual(4);
+    await files.rename('/set/d0', '/set/old');
+    await files.symlink('d1/f1', '/set/symlink');
+    await files.link('/set/d2/f2', '/set/link');
+    const others = ['/set/d0/f0', '/set/symlink', '/set/link', '/set/none/f', '/set/d1/none', '/set/d1/f1/', '/set', '/', 'relative'];
+    expect(await read([...others, '/set/old/f0'])).toEqual([...others.map(() => undefined), '/set/d0/f0']);
+    await files.remove('/set', { force: true });
   });
 
   it('take one request as keys, and are removed together', async () => {

@@ -22,6 +22,11 @@ export function strings(count: string, type = 'const char *const *'): Parameter<
   );
 }
 
+/** Strings that need not be UTF-8. */
+export function byteStrings(count: string): Parameter<Buffer[]> {
+  return { ...strings(count), read: (frame) => frame.list(() => frame.region().copy()) };
+}
+
 export const iov = (mode: Mode, type = 'daos_key_t *'): Parameter<Region> =>
   parameter(type, (name) => `daos_call_iov(&call, ${name}, ARG_${mode})`, region);
 export const key = mapped(iov('IN'), (bytes) => bytes.copy());

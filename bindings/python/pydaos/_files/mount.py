@@ -8,8 +8,9 @@ import posixpath
 import stat
 import time
 import uuid
-from ctypes import byref, c_uint32, c_uint64
-from typing import Any, NamedTuple
+from collections.abc import Sequence
+from ctypes import addressof, byref, c_char_p, c_size_t, c_uint32, c_uint64, c_void_p, create_string_buffer
+from typing import Any, Callable, NamedTuple
 
 from .._native import abi
 from .._native.container import Container
@@ -97,6 +98,16 @@ class Mount:
         self.mkdir(posixpath.dirname(path), parents=True)
         return self._create(path, flags, creation)
 
+    def read_small(self, files: Sequence[tuple[str, int]]) -> list[bytearray | None]:
+        """Whole files by path and greatest size, with one request per target. None for one that has to be opened and read on its own."""
+        count = len(files)
+        buffers = [create_string_buffer(size) for _, size in files]
+        paths = (c_char_p * count)(*(c_string(path, "path") for path, _ in files))
+        addresses = (c_void_p * count)(*map(addressof, buffers))
+        sizes = (c_size_t * count)(*map(len, buffers))
+        self._run(lambda mount: lib.dfs_sys_read_small(mount, count, paths, addresses, sizes), files[0][0])
+        return [bytearray(buffer.raw[:size]) if size <= len(buffer) else None for buffer, size in zip(buffers, sizes)]
+
     def mkdir(self, path: str, parents: bool = False) -> None:
         """Create a directory. With `parents` also its ancestors, and it may exist."""
         self._call(lib.dfs_sys_mkdir_p if parents else lib.dfs_sys_mkdir, path, 0o777 & ~_UMASK, 0)
@@ -121,14 +132,17 @@ class Mount:
         return Mount, (self._pool, self._cont, self._read_only)
 
     def _call(self, function: Any, path: str, *arguments: object) -> Handle:
+        return self._run(lambda mount: function(mount, c_string(path, "path"), *arguments), path)
+
+    def _run(self, call: Callable[[Handle], int], path: str) -> Handle:
         connection = self.connect()
-        code = function(connection.handle, c_string(path, "path"), *arguments)
+        code = call(connection.handle)
         if code == errno.EINVAL and _is_lost(connection):
             with process.lock:
                 if self._connection is connection:
                     self.disconnect()
             connection = self.connect()
-            code = function(connection.handle, c_string(path, "path"), *arguments)
+            code = call(connection.handle)
         check_errno(code, self.url(path))
         return connection.handle
 

@@ -195,6 +195,7 @@ PARAMETERS: dict[str, tuple[Any, ...]] = {
     "dfs_obj_anchor_set": (_HANDLE, c_uint32, _POINTER),
     "dfs_sys_open": (_HANDLE, _TEXT, c_uint32, c_int, c_uint32, c_uint64, _TEXT, _POINTER),
     "dfs_sys_read": (_HANDLE, _HANDLE, _POINTER, c_uint64, _POINTER, _POINTER),
+    "dfs_sys_read_small": (_HANDLE, c_int, _POINTER, _POINTER, _POINTER),
     "dfs_sys_write": (_HANDLE, _HANDLE, _POINTER, c_uint64, _POINTER, _POINTER),
     "dfs_sys_stat": (_HANDLE, _TEXT, c_int, _POINTER),
     "dfs_sys_utimens": (_HANDLE, _TEXT, _POINTER, c_int),

@@ -8,9 +8,9 @@ from collections.abc import Iterator, Sequence
 from typing import TYPE_CHECKING, Any, Callable
 
 from .._files.entry import PAGE_ENTRIES
-from .._native.concurrency import IN_FLIGHT, parallel_map
+from .._native.concurrency import IN_FLIGHT
 from ._connected import Connected
-from ._samples import Sample, connect, read, scan, share_of
+from ._samples import Sample, connect, read_batch, scan, share_of
 
 if not TYPE_CHECKING and importlib.util.find_spec("torch"):
     from torch.utils.data import Dataset as _MapBase
@@ -69,7 +69,7 @@ class _Files(Connected):
 
     def _load(self, samples: Sequence[Sample]) -> list[Any]:
         # Only the reads are parallel: a transform may draw random numbers, in an order that must be reproducible.
-        return [self._transform(data) for data in parallel_map(lambda sample: read(self._mount, sample), samples)]
+        return [self._transform(data) for data in read_batch(self._mount, samples)]
 
 
 class Dataset(_Files, _MapBase):
@@ -79,10 +79,10 @@ class Dataset(_Files, _MapBase):
         return len(self.objects)
 
     def __getitem__(self, idx: int) -> Any:
-        return self._transform(read(self._mount, self.objects[idx]))
+        return self._load([self.objects[idx]])[0]
 
     def __getitems__(self, indices: Sequence[int]) -> list[Any]:
-        """The samples of a batch, read in parallel."""
+        """The samples of a batch. Small ones take one request per target."""
         return self._load([self.objects[index] for index in indices])
 
 

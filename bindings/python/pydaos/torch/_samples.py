@@ -4,6 +4,7 @@ from __future__ import annotations
 
 import posixpath
 import stat
+from collections.abc import Sequence
 
 from .._files.entry import TRANSFER_BYTES
 from .._files.mount import Mount
@@ -12,6 +13,10 @@ from .._native.concurrency import parallel_map
 
 # A path in the container, and the size of the file.
 Sample = tuple[str, int]
+
+# Files of up to this size share requests. One call reads at most 32 MiB of them.
+_SMALL_BYTES = 64 << 10
+_SMALL_PER_CALL = 512
 
 
 def connect(pool: str | None, cont: str | None, read_only: bool) -> Mount:
@@ -47,7 +52,20 @@ def scan(mount: Mount, root: str, page_entries: int, workers: int) -> list[Sampl
     return sorted(samples)
 
 
-def read(mount: Mount, sample: Sample) -> bytearray:
+def read_batch(mount: Mount, samples: Sequence[Sample]) -> list[bytearray]:
+    """The whole files. The small ones are read together, and the others in parallel."""
+    small = [index for index, (_, size) in enumerate(samples) if size <= _SMALL_BYTES]
+    found: dict[int, bytearray] = {}
+    for start in range(0, len(small), _SMALL_PER_CALL):
+        indices = small[start : start + _SMALL_PER_CALL]
+        contents = mount.read_small([samples[index] for index in indices])
+        found.update((index, data) for index, data in zip(indices, contents) if data is not None)
+    others = [index for index in range(len(samples)) if index not in found]
+    found.update(zip(others, parallel_map(lambda index: _read(mount, samples[index]), others)))
+    return [found[index] for index in range(len(samples))]
+
+
+def _read(mount: Mount, sample: Sample) -> bytearray:
     """The whole file. Its known size saves a round trip; one more byte shows whether it has grown since the scan."""
     path, size = sample
     with mount.open(path) as entry:

@@ -1,11 +1,24 @@
 import type { ObjectId } from '@daos/common';
-import { dcObjFetchSmall, dcObjOpen } from '@daos/object/dc';
+import { dcObjFetchLinkedAcross, dcObjFetchSmall, dcObjOpen, type ArrayLink, type LinkedValues } from '@daos/object/dc';
 
 import type { Container } from '../container/container_types.js';
 import { dcOf } from '../container/history.js';
+import { fetchIod } from '../iods.js';
 import { readOptions } from '../tx.js';
-import type { Tx } from '../types.js';
+import type { FetchIod, Tx } from '../types.js';
 import { ARRAY_AKEY } from './array_cells.js';
+
+/** See `dcObjFetchLinkedAcross`. */
+export async function fetchLinkedAcross(
+  container: Container,
+  keys: readonly { readonly oid: ObjectId; readonly dkey: Uint8Array }[],
+  iods: readonly FetchIod[],
+  link: ArrayLink,
+  at: Tx | undefined,
+): Promise<LinkedValues[]> {
+  const entries = keys.map(({ oid, dkey }) => ({ obj: dcObjOpen(dcOf(container), oid, { writable: false }), dkey }));
+  return dcObjFetchLinkedAcross(entries, iods.map(fetchIod), { arrayAkey: ARRAY_AKEY, ...link }, readOptions(at, undefined));
+}
 
 /** See `dcObjFetchSmall`. */
 export async function readSmallArrays(

@@ -1,5 +1,6 @@
 // Reads entries for all front ends; see "The namespace layer" in the README.
-import type { ArrayLink, DaosObject, FetchIod, FetchedValue, LinkedValues, Tx } from '@daos/client';
+import type { ArrayLink, Container, DaosObject, FetchIod, FetchedValue, LinkedValues, Tx } from '@daos/client';
+import { fetchLinkedAcross } from '@daos/client/internal';
 import { DaosError, isDaosError } from '@daos/common';
 
 import { INODE_IOD, NO_XATTRS, entryFetchXattrs, inodeOf, xattrKey, type WholeEntry } from '../entry.js';
@@ -75,6 +76,18 @@ export async function lookUp(
     else [outcomes[i]] = await lookUp(folder, [name], fields, options, reads + 1);
   }
   return outcomes;
+}
+
+/** As `lookUp` with `link`, for names in any directories. Hard links are returned as they are stored. */
+export async function lookUpAcross(
+  { container, snapshot }: { readonly container: Container; readonly snapshot?: Tx | undefined },
+  places: readonly Pick<Link, 'folder' | 'name'>[],
+  fields: Fields,
+  link: ArrayLink,
+): Promise<Outcome[]> {
+  const keys = places.map(({ folder, name }) => ({ oid: folder.oid, dkey: name }));
+  const fetched = await fetchLinkedAcross(container, keys, fields.iods, link, snapshot);
+  return places.map(({ folder, name }, i) => decode(folder, name, fields, fetched[i] as Fetched));
 }
 
 export function isEntry(outcome: Outcome): outcome is Entry {

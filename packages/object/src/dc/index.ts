@@ -43,7 +43,14 @@ export { dcSessionOpen } from './session/transport.js';
 export type { ObjFetched, ObjFetchOptions } from './shard_fetch.js';
 export { dcObjDump, type DumpedValue } from './small/dump.js';
 export { dcObjMaxEpochs } from './small/epochs.js';
-export { dcObjFetchLinked, dcObjFetchSmall, type ArrayLink, type LinkedValues, type SmallArray } from './small/linked.js';
+export {
+  dcObjFetchLinked,
+  dcObjFetchLinkedAcross,
+  dcObjFetchSmall,
+  type ArrayLink,
+  type LinkedValues,
+  type SmallArray,
+} from './small/linked.js';
 export { dcTxExpect, dcTxRely } from './tx/modify.js';
 export { dcTxRun, type TxRunOptions } from './tx/run.js';
 export { DcTx, type TxOptions, type TxState } from './tx/tx.js';

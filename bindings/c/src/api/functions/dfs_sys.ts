@@ -1,4 +1,4 @@
-import { globalIn, globalOut } from '../compound_parameters.js';
+import { byteStrings, globalIn, globalOut, values } from '../compound_parameters.js';
 import {
   bigint,
   boolean,
@@ -94,6 +94,11 @@ export const DFS_SYS = {
     value: optionalByteString,
     obj: newObj,
   }),
+  dfs_sys_read_small: remote(
+    'An extension: reads whole files of up to 64 KiB, with one request per target. `sizes` are those of the buffers, and become ' +
+      'those of the files, or SIZE_MAX for a path that has to be opened and read on its own.',
+    { dfs, n: int, paths: byteStrings('n'), buffers: values('void *const *', 'OUT'), sizes: unused('size_t *') },
+  ),
   dfs_sys_close: remote('As dfs_release.', { obj }),
   dfs_sys_punch: remote('As dfs_punch.', { ...at, offset: bigint('daos_off_t'), length: bigint('daos_off_t') }),
   dfs_sys_remove: remote('As dfs_remove.', { ...at, force: boolean(), oid: oidOut }),

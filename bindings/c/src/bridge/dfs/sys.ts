@@ -25,6 +25,7 @@ import { asDirectory, asFile, creationOptions, entryOf, failure, lookupPath, ope
 
 const { O_RDWR, O_CREAT, O_EXCL, O_NOFOLLOW } = constants;
 const { DFS_SYS_NO_CACHE, DFS_SYS_NO_LOCK } = DAOS_FS_SYS.constants;
+const SIZE_MAX = 2n ** 64n - 1n;
 
 interface Place {
   readonly dfs: Mount;
@@ -63,6 +64,15 @@ export const SYS_HANDLERS: Handlers<typeof DFS_SYS> = {
   dfs_sys_symlink: ({ dfs, target, path }) => dfs.dfs.symlink(target, withoutPrefix(dfs, path)),
   dfs_sys_open: async (args) => args.obj.set(entryOf(await open(args))),
   dfs_sys_mknod: async (args) => (await open({ ...args, flags: O_CREAT | O_EXCL, value: undefined })).close(),
+  async dfs_sys_read_small({ dfs, paths, buffers }) {
+    const contents = await dfs.dfs.files.readManySmall(paths.map((path) => withoutPrefix(dfs, path)));
+    for (const [i, { data, size }] of buffers.entries()) {
+      const content = contents[i];
+      const fits = content !== undefined && content.length <= data.capacity;
+      if (fits) data.write(content);
+      size.set(fits ? content.length : SIZE_MAX);
+    }
+  },
   dfs_sys_close: ENTRY_HANDLERS.dfs_release,
   dfs_sys_remove: (args) => remove({ ...args, mode: 0 }),
   dfs_sys_remove_type: remove,

@@ -62,6 +62,11 @@ export interface LinkedValues {
 
 type Link = ArrayLink & { readonly arrayAkey: Uint8Array };
 
+interface ObjectDkey {
+  readonly obj: DcObject;
+  readonly dkey: Uint8Array;
+}
+
 interface Found extends LinkedValues {
   /** A target of the array has described it, if only as large. */
   readonly isDescribed: boolean;
@@ -71,26 +76,38 @@ interface Found extends LinkedValues {
  * Fetches values of dkeys with the small byte arrays that they name. An array on the dkey's leader costs no further request. When content
  * is wanted, the others cost one per target. Outside a transaction, each dkey and each array is read at a moment of its own.
  */
-export async function dcObjFetchLinked(
+export function dcObjFetchLinked(
   obj: DcObject,
   dkeys: readonly Uint8Array[],
   iods: readonly Iod[],
   link: Link,
   options: ObjOptions = {},
 ): Promise<LinkedValues[]> {
-  for (const dkey of dkeys) checkFetch(obj, dkey, iods, [], 0);
   const entries = dkeys.map((dkey) => ({ obj, dkey }));
+  return dcObjFetchLinkedAcross(entries, iods, link, options);
+}
+
+/** As `dcObjFetchLinked`, for dkeys of any objects of one container. */
+export async function dcObjFetchLinkedAcross(
+  entries: readonly ObjectDkey[],
+  iods: readonly Iod[],
+  link: Link,
+  options: ObjOptions,
+): Promise<LinkedValues[]> {
+  for (const { obj, dkey } of entries) checkFetch(obj, dkey, iods, [], 0);
   const found = await readLinked(entries, iods, link, options);
   if (found.includes(undefined)) {
     await forEachBounded(found.length, async (i) => {
       if (found[i]) return;
-      const values = await dcObjFetch(obj, dkeys[i] as Uint8Array, iods, [], options);
+      const { obj, dkey } = entries[i] as ObjectDkey;
+      const values = await dcObjFetch(obj, dkey, iods, [], options);
       found[i] = { values, isOnlyAkey: false, array: undefined, isDescribed: false };
     });
   }
   const all = found as Found[];
   if (link.contentBytesMax === 0) return all;
   const apart = all.flatMap(({ values, isDescribed }, index) => {
+    const { obj } = entries[index] as ObjectDkey;
     const oid = isDescribed ? undefined : linkedId(obj.cont, values, link.idOffset);
     return oid ? [{ obj: new DcObject(obj.cont, oid, false), index }] : [];
   });
