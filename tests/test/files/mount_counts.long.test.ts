@@ -144,7 +144,7 @@ const obstacle = mountObstacle();
   });
 
   it.each([
-    ['by name are one per file', 'named', 'find tree -type f | while read f; do echo "named/cold-named/$f"; done | xargs cat', 1.25],
+    ['by name are shared', 'named', 'find tree -type f | while read f; do echo "named/cold-named/$f"; done | xargs cat', 0.5],
     ['in a walk are shared', 'walked', 'tar c walked/cold-walked', 0.5],
   ])('for cold reads %s', async (_, name, script, most) => {
     await unmountAllBut(0);
