@@ -2,6 +2,9 @@ import { DaosError } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 
 import { S_IFDIR, S_IFREG, type Inode } from '../../src/layout.js';
+import { ChunkCache } from '../../src/vfs/cache/chunk_cache.js';
+import type { Node } from '../../src/vfs/cache/node.js';
+import type { Context } from '../../src/vfs/context.js';
 import { ROOT_ID, type NodeId } from '../../src/vfs/index.js';
 import { ROOT, inodeOf } from './model_container.js';
 import { OneMount } from './one_mount.js';
@@ -12,8 +15,8 @@ function shuffled(paths: readonly string[]): string[] {
   return paths.flatMap(() => left.splice(random.below(left.length), 1));
 }
 
-/** A new mount of directories `d0`, `d1` and so on, whose files begin with their paths. Lookups pad them to `bytes`, outside the simulated network. */
-function dataSet(directories: number, files: number, { bytes = 0, nodesMax = 65_536 } = {}) {
+/** A new mount of directories `d0`, `d1` and so on, whose files begin with their paths. */
+function dataSet(directories: number, files: number, nodesMax = 65_536) {
   const mount = new OneMount('close', {}, nodesMax);
   const { store, kernel, used } = mount;
   const { container } = mount.cluster;
@@ -33,14 +36,10 @@ function dataSet(directories: number, files: number, { bytes = 0, nodesMax = 65_
   const sent = { lookups: 0, ahead: 0, pages: 0, readsMs: new Set<number>() };
   const [readEntries, listNames, read] = [store.readEntries.bind(store), store.listNames.bind(store), store.read.bind(store)];
   store.isNear = () => true;
-  store.readEntries = async (oid, names, link) => {
+  store.readEntries = (oid, names, link) => {
     sent.lookups++;
     if (link && names.length > 1) sent.ahead += names.length;
-    return (await readEntries(oid, names, link)).map((entry) =>
-      bytes > 0 && entry?.small?.content
-        ? { ...entry, small: { ...entry.small, size: BigInt(bytes), content: Buffer.concat([entry.small.content], bytes) } }
-        : entry,
-    );
+    return readEntries(oid, names, link);
   };
   store.listNames = (oid, anchor, limit) => (limit && sent.pages++, listNames(oid, anchor, limit ?? 512));
   store.read = (...args) => (sent.readsMs.add(mount.simulation.nowMs), read(...args));
@@ -91,11 +90,21 @@ it('stops after 512 files that are not used, and resumes when they are', async (
   expect(sent.ahead).toBe(900);
 });
 
-it.each([
-  ['64 MiB', { bytes: 65_536 }, 1024],
-  ['a quarter of the inode cache', { nodesMax: 1000 }, 250],
-])('keeps at most %s, until the directory is idle', async (_, limits, files) => {
-  const { mount, sent, paths, cat } = dataSet(2, files + 200, limits);
+it('pins at most 64 MiB', () => {
+  const chunks = new ChunkCache({ cache: { nodesMax: 65_536 }, store: {} } as Context);
+  const content = Buffer.alloc(65_536);
+  let id = 0;
+  for (; id < 2000 && chunks.canPin(1); id++) {
+    chunks.pin({ id } as Node);
+    chunks.keep({ id } as Node, content, 1);
+  }
+  chunks.unpin({ id: 0 } as Node);
+  expect([id, chunks.canPin(1), chunks.canPin(2)]).toEqual([1024, true, false]);
+});
+
+it('keeps at most a quarter of the inode cache, until the directory is idle', async () => {
+  const files = 250;
+  const { mount, sent, paths, cat } = dataSet(2, files + 200, 4 * files);
   await cat(paths.slice(0, 60));
   const first = sent.ahead;
   expect(first).toBeGreaterThan(files - 64);
