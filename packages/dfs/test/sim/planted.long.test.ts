@@ -44,8 +44,8 @@ const PLANTS: Record<string, Plant> = {
     },
     /lineariz|an open file shows|shows what is stored/,
   ],
-  // They are kept until there is space, and other clients do not see them meanwhile.
-  'changes are buffered without granted space': [View, 'hasSpace', () => true, /lineariz|an open file shows|stat shows/],
+  // They are kept until there is space, and other clients miss or overtake them meanwhile.
+  'changes are buffered without granted space': [View, 'hasSpace', () => true, /lineariz|an open file shows|stat shows|nothing is lost/],
   'a modification overtakes the journal': [Journal, 'preceding', () => undefined, /leave a prefix/],
   'a conflict discards its whole batch': [Journal, 'storeSteps', () => Promise.reject(new Conflict()), /precedes it/],
   'a write is stored unchecked after a lost lease': [
