@@ -228,9 +228,10 @@ describe('lifecycle rules', () => {
 
   it('do not remove a file that was replaced, written or tagged since it was judged', () => {
     const judged = { oid: { hi: 1n, lo: 1n }, epoch: 5n, ctimeNs: 7n } as KeyInfo;
-    const changes = [{}, { oid: { hi: 1n, lo: 2n } }, { epoch: 6n }, { ctimeNs: 8n }];
+    const changes = [{}, { oid: { hi: 1n, lo: 2n } }, { epoch: 6n }, { ctimeNs: 8n }, { annotation: Buffer.from('tags') }];
     expect(changes.map((change) => attempt(() => (unchanged(judged)({ ...judged, ...change }), true)))).toEqual([
       true,
+      undefined,
       undefined,
       undefined,
       undefined,

@@ -54,10 +54,10 @@ export async function diffSnapshots(container: Container, { since, until, signal
   await newer.view.walk(superblock, visit, () => wanted.size === 0);
   const kept = [...touched].filter((id) => older.inodes.has(id) && newer.inodes.has(id));
   const moved = kept.filter((id) => [...newer.linksOf(id).keys()].some((place) => !older.linksOf(id).has(place)));
-  for (const state of [older, newer]) {
-    await state.readTimes(kept);
-    await state.readXattrs(moved);
-  }
+  for (const state of [older, newer]) await state.readTimes(kept);
+  // A keyspace changes an annotation without setting ctime.
+  const untimed = kept.filter((id) => older.inodes.get(id)?.ctimeNs === newer.inodes.get(id)?.ctimeNs);
+  for (const state of [older, newer]) await state.readXattrs([...new Set([...moved, ...untimed])]);
   await checkSnapshots(container, [since, until], signal);
   const all = new Set([...touched, ...before.map(({ inode }) => identityOf(inode.oid))]);
   return merged([...all].flatMap((id) => changesOf(id, older, newer)));
@@ -160,9 +160,9 @@ function changesOf(id: string, older: State, newer: State): PathChange[] {
   // A rename alone changes ctime, so what else changes it is compared instead.
   const isRenamed = added.length > 0 && added.length === removed.length;
   if (!old || !now) return changes;
-  const isRestSame = isRenamed
-    ? older.contentEpochs.get(id) === newer.contentEpochs.get(id) && older.xattrDigests.get(id) === newer.xattrDigests.get(id)
-    : old.ctimeNs === now.ctimeNs;
+  const isRestSame =
+    older.xattrDigests.get(id) === newer.xattrDigests.get(id) &&
+    (isRenamed ? older.contentEpochs.get(id) === newer.contentEpochs.get(id) : old.ctimeNs === now.ctimeNs);
   const compared = ['mode', 'uid', 'gid', 'mtimeNs', 'chunkSize', 'objectClass'] as const;
   if (isRestSame && compared.every((field) => old[field] === now[field])) return changes;
   const newPaths = new Set(added.slice(removed.length));

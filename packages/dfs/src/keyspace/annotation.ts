@@ -22,7 +22,7 @@ export interface ContentVersion {
 export interface KeyInfo extends ContentVersion {
   readonly key: string;
   readonly mtimeNs: bigint;
-  /** Of the last change of content, name or attributes. Users cannot set it. */
+  /** Of the last change of content, name or attributes other than the annotation. Users cannot set it back. */
   readonly ctimeNs: bigint;
   /** The latest change of the name or attributes of one of its directories, except the root. A move of any of them gives it this key. */
   readonly pathCtimeNs: bigint;
@@ -83,6 +83,8 @@ export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch 
   const { inode } = entry;
   const stored = decodeAnnotation(entry.annotation);
   const { mtimeNs, ctimeNs } = effectiveTimes(inode, maxEpoch);
+  // Storing a directory again sets only its mtime.
+  const changedNs = isDirectory(inode) && mtimeNs > ctimeNs ? mtimeNs : ctimeNs;
   // An empty file keeps no epoch: a rollback gives it one, and aggregation takes that away again.
   const isSameContent = stored?.epoch === maxEpoch || (stored?.size === 0 && size === 0n);
   return {
@@ -90,8 +92,8 @@ export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch 
     oid: inode.oid,
     size: Number(size),
     epoch: maxEpoch,
-    mtimeNs: isDirectory(inode) ? ctimeNs : mtimeNs,
-    ctimeNs,
+    mtimeNs: isDirectory(inode) ? changedNs : mtimeNs,
+    ctimeNs: changedNs,
     pathCtimeNs: above.reduce((latest, { inode: parent }, depth) => (depth > 0 && parent.ctimeNs > latest ? parent.ctimeNs : latest), 0n),
     uid: inode.uid,
     file: entry,

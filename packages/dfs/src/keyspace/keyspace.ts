@@ -184,11 +184,14 @@ export class Keyspace {
       const info = await currentInfo(this.fs, location, entry, tx);
       if (!info) return undefined;
       const value = encodeAnnotation(info, update(info));
+      const [timeNs, newMode] = [nowNs(), exposedMode(entry, exposure)];
+      // The age of a key counts from its ctime and those of its directories, so an annotation alone changes none of them.
       const ofFile = {
-        ...(setsTime && { mtimeNs: nowNs(), objectHlc: info.epoch }),
-        ...(exposure && { mode: exposedMode(entry, exposure) }),
+        ...(setsTime && { ctimeNs: timeNs, objectHlc: info.epoch }),
+        ...(newMode !== mode && { ctimeNs: timeNs, mode: newMode }),
       };
-      await entryChange(tx, entry.holder, entry.dkey, { ctimeNs: nowNs(), ...(!path.isDirectory && ofFile) }, [[Xattr.annotation, value]]);
+      const fields = { ...(setsTime && { mtimeNs: timeNs }), ...(!path.isDirectory && ofFile) };
+      await entryChange(tx, entry.holder, entry.dkey, fields, [[Xattr.annotation, value]]);
       return info;
     });
   }

@@ -126,7 +126,8 @@ export class Publisher {
       return;
     }
     const value = encodeAnnotation({ oid: existing.inode.oid, size: 0, epoch: 0n }, annotation);
-    await entryChange(change.tx, existing.holder, existing.dkey, { ctimeNs: nowNs() }, [[Xattr.annotation, value]]);
+    // Its ctime would count as a move of all keys below it.
+    await entryChange(change.tx, existing.holder, existing.dkey, { mtimeNs: nowNs() }, [[Xattr.annotation, value]]);
   }
 
   /** EEXIST unless the entry is a directory with nothing but empty directories in it. */

@@ -136,6 +136,7 @@ export function unchanged(judged: KeyInfo): (current: KeyInfo | undefined) => vo
     const isSame =
       current &&
       objectIdEquals(current.oid, judged.oid) &&
+      current.annotation?.toString('latin1') === judged.annotation?.toString('latin1') &&
       (['epoch', 'ctimeNs', 'pathCtimeNs'] as const).every((field) => current[field] === judged[field]);
     if (!isSame) throw new S3Error('PreconditionFailed', 'The object has changed since it was judged.');
   };
