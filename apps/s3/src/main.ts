@@ -51,6 +51,7 @@ async function startGateway(flags: GatewayFlags): Promise<Service> {
     ...{ pool, ...flags.listen, tls, domains, accessLog },
     idleTimeoutMs: flags.idleTimeout * 1000,
     allowsAnonymous: flags.allowAnonymous,
+    ignoresPublicAcls: flags.ignorePublicAcls,
     corsOrigins: flags.corsOrigin,
     lifecycleDayMs: flags.lifecycleDay && flags.lifecycleDay * 1000,
   });

@@ -20,6 +20,7 @@ export interface GatewayFlags {
   readonly tlsKey?: string;
   readonly domain?: readonly string[];
   readonly allowAnonymous?: boolean;
+  readonly ignorePublicAcls?: boolean;
   readonly corsOrigin?: readonly string[];
   readonly lifecycleDay?: number;
   readonly metrics?: Address;
@@ -44,6 +45,7 @@ export function gatewayProgram(): Command {
       parseDomain(name),
     ])
     .option('--allow-anonymous', 'let bucket policies and the ACL public-read admit reads without a signature')
+    .option('--ignore-public-acls', 'accept ACLs such as public-read, but let only bucket policies grant access')
     .option(
       '--cors-origin <origin>',
       'let pages of this origin, or "*", use buckets that have no CORS rules; repeatable',

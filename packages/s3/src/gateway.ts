@@ -19,7 +19,7 @@ import { Form } from './body/form.js';
 import { Buckets } from './buckets/buckets.js';
 import { Expirer } from './buckets/expirer.js';
 import { DAY_MS } from './buckets/lifecycle.js';
-import { S3Error, toS3Error } from './errors.js';
+import { S3Error, notImplemented, toS3Error } from './errors.js';
 import { Expiring } from './expiring.js';
 import { Exchange } from './http/exchange.js';
 import { XML_DECLARATION, formatXml } from './http/xml.js';
@@ -35,6 +35,7 @@ const log = getLogger('s3');
 export const HEALTH_PATH = '/_health';
 /** MinIO's probes. A signed request for such a path is one for an object. */
 const MINIO_HEALTH = /^\/minio\/health\/(live|ready|cluster|cluster\/read)(\?maintenance=false)?$/;
+const MINIO_ADMIN = /^\/minio\/admin\/v\d+\//;
 const PROBE_TIMEOUT_MS = 5000;
 export const IDLE_TIMEOUT_MS_DEFAULT = 60_000;
 /** With the request line. */
@@ -64,6 +65,8 @@ export interface GatewayOptions {
   readonly accessLog?: Writable | undefined;
   /** Policies and ACLs can let requests read without a signature. */
   readonly allowsAnonymous?: boolean | undefined;
+  /** As in MinIO, only policies grant access: any ACL of S3 but `private` is accepted and dropped, and stored ones have no effect. */
+  readonly ignoresPublicAcls?: boolean | undefined;
   /** Origins whose pages may use the buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[] | undefined;
   /** The length of a day in lifecycle rules, for trying them out. */
@@ -104,7 +107,8 @@ export class Gateway {
     const buckets = new Buckets(options.pool, grants);
     const expirer = new Expirer(buckets, options.lifecycleDayMs ?? DAY_MS, (event) => this.observer.recordEvent(event));
     this.cors = new Cors(buckets, options.corsOrigins ?? []);
-    this.services = { buckets, grants, expirer, allowsAnonymous: options.allowsAnonymous ?? false };
+    const { allowsAnonymous = false, ignoresPublicAcls = false } = options;
+    this.services = { buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls };
     this.observer = new Observer(options.accessLog);
     this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
     server.on('request', (request: IncomingMessage, response: ServerResponse) => void this.serve(new Exchange(request, response, false)));
@@ -174,7 +178,8 @@ export class Gateway {
     } catch (error) {
       const refusal = toS3Error(error);
       if (refusal.status >= 500 && !(error instanceof S3Error)) this.logFailure(exchange, error);
-      exchange.fail(refusal);
+      const isForMinio = refusal.code === 'NoSuchBucket' && MINIO_ADMIN.test(exchange.target.path);
+      exchange.fail(isForMinio ? notImplemented('The administration API of MinIO') : refusal);
     }
     await holdings.form?.close();
     exchange.discardBody();
@@ -194,7 +199,7 @@ export class Gateway {
     }
     const origin = exchange.header('origin');
     if (origin !== undefined) await this.cors.addHeaders(exchange, origin);
-    const route = routeOf(exchange);
+    const route = routeOf(exchange, this.services);
     exchange.operation = route.name;
     const admit = (holder: string): void => {
       holdings.admission?.();
@@ -220,7 +225,7 @@ export class Gateway {
     admit(identity?.user ?? address);
     if (form) {
       adoptForm(exchange, form);
-      checkHeaders(exchange);
+      checkHeaders(exchange, this.services);
     }
     await route.run({ exchange, caller, chain, ...this.services });
   }

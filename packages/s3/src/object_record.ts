@@ -13,6 +13,7 @@ const VERSION = 1;
 const METADATA_PREFIX = 'x-amz-meta-';
 const METADATA_BYTES_MAX = 2048;
 const CHECKSUM = /^[\w+/=-]+$/;
+export const BINARY_TYPE = 'application/octet-stream';
 export const PARTS_MAX = 10_000;
 export const CONTENT_HEADERS = ['cache-control', 'content-disposition', 'content-encoding', 'content-language', 'content-type', 'expires'];
 
@@ -109,6 +110,8 @@ export function storedHeadersOf(exchange: Exchange): Pairs {
   }
   if (metadataBytes > METADATA_BYTES_MAX)
     throw new S3Error('MetadataTooLarge', `User metadata can have at most ${METADATA_BYTES_MAX} bytes.`);
+  // The extension would otherwise decide, and let whoever names an upload have it served as a page.
+  if (!exchange.header('content-type')) headers.push(['content-type', BINARY_TYPE]);
   return headers;
 }
 

@@ -2,12 +2,14 @@
 import type { Action } from './access/actions.js';
 import { notImplemented } from './errors.js';
 import type { Exchange } from './http/exchange.js';
+import { checkDistinct } from './http/target.js';
 import { CONTENT_HEADERS } from './object_record.js';
 import * as acl from './operations/acl.js';
 import { authorized, inBucket } from './operations/authorized.js';
 import { createBucket, deleteBucket, headBucket, listBuckets } from './operations/buckets.js';
-import { checkVersion, type BucketCall, type Call } from './operations/call.js';
+import { checkVersion, type BucketCall, type Call, type Services } from './operations/call.js';
 import { completeMultipartUpload } from './operations/complete_upload.js';
+import { withEitherPlus } from './operations/copy_source.js';
 import { deleteBucketCors, getBucketCors, putBucketCors } from './operations/cors.js';
 import { deleteObject, deleteObjects } from './operations/delete_objects.js';
 import { OVERRIDE_PREFIX, getObject, getObjectAttributes } from './operations/get_object.js';
@@ -89,11 +91,11 @@ export const ROUTES: readonly Route[] = [
   route('GetObjectLegalHold', 'GET /bucket/key?legal-hold', as('GetObjectLegalHold', noObjectLock), ['versionId']),
   route('GetObject', 'GET /bucket/key', as('GetObject', getObject), GET),
   route('HeadObject', 'HEAD /bucket/key', as('GetObject', getObject), GET),
-  route('UploadPartCopy', 'PUT /bucket/key?uploadId?copy', as('PutObject', multipart.uploadPartCopy), ['partNumber']),
+  route('UploadPartCopy', 'PUT /bucket/key?uploadId?copy', withEitherPlus(as('PutObject', multipart.uploadPartCopy)), ['partNumber']),
   route('UploadPart', 'PUT /bucket/key?uploadId', as('PutObject', multipart.uploadPart), ['partNumber']),
   route('PutObjectTagging', 'PUT /bucket/key?tagging', as('PutObjectTagging', tagging.putObjectTagging), ['versionId']),
   route('PutObjectAcl', 'PUT /bucket/key?acl', as('PutObjectAcl', acl.putObjectAcl), ['versionId']),
-  route('CopyObject', 'PUT /bucket/key?copy', as('PutObject', copyObject)),
+  route('CopyObject', 'PUT /bucket/key?copy', withEitherPlus(as('PutObject', copyObject))),
   route('PutObject', 'PUT /bucket/key', as('PutObject', putObject)),
   route('CreateMultipartUpload', 'POST /bucket/key?uploads', as('PutObject', multipart.createMultipartUpload)),
   route('CompleteMultipartUpload', 'POST /bucket/key?uploadId', as('PutObject', completeMultipartUpload)),
@@ -106,12 +108,14 @@ export const ROUTES: readonly Route[] = [
     'continuation-token',
     'start-after',
     'fetch-owner',
+    'metadata',
   ]),
   route('ListObjectVersions', 'GET /bucket?versions', as('ListBucket', listObjectVersions), [
     ...LIST,
     'max-keys',
     'key-marker',
     'version-id-marker',
+    'metadata',
   ]),
   route('ListMultipartUploads', 'GET /bucket?uploads', as('ListBucketMultipartUploads', multipart.listMultipartUploads), [
     ...LIST,
@@ -175,16 +179,17 @@ const BUCKET_SUBRESOURCES = [
 ];
 const UNSUPPORTED_HEADER =
   /^x-amz-((copy-source-)?server-side-encryption|object-lock-|grant-|website-redirect-|write-offset-|rename-|if-match-initiated-time|(source-)?expected-bucket-owner|mfa)/;
+const ACL_HEADER = /^x-amz-(acl$|grant-)/;
 /** Headers of which only some values are supported. */
 const SUPPORTED_VALUES = new Map([
   ['x-amz-acl', acl.CANNED_ACLS],
   ['x-amz-transition-default-minimum-object-size', ['all_storage_classes_128k']],
-  ['x-amz-storage-class', ['standard']],
+  ['x-amz-storage-class', ['standard', 'reduced_redundancy']],
   ['x-amz-bucket-object-lock-enabled', ['false']],
   ['x-amz-object-ownership', ['bucketownerenforced', 'objectwriter']],
 ]);
 
-export function routeOf(exchange: Exchange): Route {
+export function routeOf(exchange: Exchange, services: Services): Route {
   const { method, query, target } = exchange;
   const request = `${method} ${target.key !== '' ? '/bucket/key' : target.bucket !== '' ? '/bucket' : '/'}`;
   const isSelected = (selector: string): boolean => (selector === 'copy' ? 'x-amz-copy-source' in exchange.headers : query.has(selector));
@@ -195,7 +200,8 @@ export function routeOf(exchange: Exchange): Route {
   for (const name of query.keys()) {
     if (!knows(found, name) && (!isRead || subresources.includes(name))) throw notImplemented(`${request}?${name}`);
   }
-  checkHeaders(exchange);
+  if (target.parameters.length > query.size) checkDistinct(target.parameters.filter(([name]) => knows(found, name)));
+  checkHeaders(exchange, services);
   checkVersion(query.get('versionId'));
   return found;
 }
@@ -210,8 +216,9 @@ function knows({ parameters, selectors }: Route, name: string): boolean {
   return parameters.includes(name) || (name !== 'copy' && selectors.includes(name)) || COMMON_PARAMETER.test(name);
 }
 
-export function checkHeaders(exchange: Exchange): void {
+export function checkHeaders(exchange: Exchange, { ignoresPublicAcls }: Services): void {
   for (const name in exchange.headers) {
+    if (ignoresPublicAcls && ACL_HEADER.test(name)) continue;
     const value = exchange.header(name) ?? '';
     if (UNSUPPORTED_HEADER.test(name)) throw notImplemented(`The header ${name}`);
     if (value !== '' && SUPPORTED_VALUES.get(name)?.includes(value.toLowerCase()) === false) throw notImplemented(`"${name}: ${value}"`);

@@ -9,7 +9,7 @@ import { AwsChunkedDecoder } from '../src/body/aws_chunked.js';
 import { ALGORITHM_NAMES, combineCrcs, createHasher, isCrc, type Algorithm } from '../src/body/checksums.js';
 import { Exchange } from '../src/http/exchange.js';
 import { parseCopyRange, parseRange } from '../src/http/range.js';
-import { parseTarget, uriEncode } from '../src/http/target.js';
+import { parseCopySource, parseTarget, uriEncode } from '../src/http/target.js';
 import { formatXml, parseXml } from '../src/http/xml.js';
 import { decodeRecord, encodeRecord } from '../src/object_record.js';
 import { asciiJson } from '../src/observer.js';
@@ -110,10 +110,22 @@ describe('XML', () => {
   });
 });
 
+fuzz('a key loses its leading slashes wherever it arrives, and never becomes the bucket', (random) => {
+  const slashes = Array.from({ length: 1 + random.below(3) }, () => pick(random, ['/', '%2F', '%2f']));
+  const rest = pick(random, ['', 'a', 'a//b/', '%2Fa', '../a', '\n']);
+  const spelled = slashes.join('') + uriEncode(rest, true);
+  const parsed = [
+    parseTarget(`/b/${spelled}`, 'host', []),
+    parseTarget(`/${spelled}`, 'b.host', ['host']),
+    parseCopySource(`b/${spelled}`),
+  ];
+  for (const each of parsed) expect(each).toMatchObject({ bucket: 'b', key: rest || '/'.repeat(slashes.length) });
+});
+
 fuzz('a key stays text in a URL, in XML and in the access log', (random) => {
   const text = Array.from({ length: random.below(12) }, () => pick(random, PIECES)).join('');
-  const { key, query } = parseTarget(`/bucket/${uriEncode(text, true)}?prefix=${uriEncode(text)}`, 'host', []);
-  expect([key, query.get('prefix')]).toEqual([text, text]);
+  const { key, query } = parseTarget(`/bucket/k${uriEncode(text, true)}?prefix=${uriEncode(text)}`, 'host', []);
+  expect([key, query.get('prefix')]).toEqual([`k${text}`, text]);
   // XML 1.0 has no way to express the other control characters.
   const legal = text.replaceAll('\u0001', '');
   expect(parseXml(Buffer.from(formatXml('a', { b: legal })), 'a').required('b')).toBe(legal);

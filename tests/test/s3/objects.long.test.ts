@@ -195,7 +195,7 @@ describe('through S3', () => {
   describe('keys', () => {
     it('that are not paths, or that collide with an entry of another type, are refused', async () => {
       await Promise.all([outcome('PUT file', { body: 'x' }), outcome('PUT dir/file', { body: 'x' })]);
-      for (const key of ['a//b', '/a', '..', '../home/x', 'a/./b', 'a%00', 'dir/'])
+      for (const key of ['a//b', '/', '..', '../home/x', 'a/./b', 'a%00', 'dir/'])
         expect(await outcome(`PUT ${key}`, { body: 'x' })).toBe('400 InvalidArgument');
       for (const key of ['x'.repeat(256), 'abc/'.repeat(256) + 'x'])
         expect(await outcome(`PUT ${key}`, { body: 'x' })).toBe('400 KeyTooLongError');

@@ -107,6 +107,8 @@ function limitsOf({ options }: VerbContext): KeyLimits {
   const { bucket = [], readOnly, expires } = options as { bucket?: string[]; readOnly?: boolean; expires?: string };
   const invalid = bucket.find((scope) => !isLabel(scope.split('/', 1).join('')) || scope.includes('*'));
   if (invalid !== undefined) throw new Error(`--bucket "${invalid}": expected a bucket's name, or NAME/PREFIX without wildcards`);
+  const keyless = bucket.find((scope) => scope.includes('//'));
+  if (keyless !== undefined) throw new Error(`--bucket ${JSON.stringify(keyless)} matches no key: write one slash in place of several`);
   if (bucket.length > SCOPES_MAX) throw new Error(`--bucket can be given at most ${SCOPES_MAX} times`);
   return {
     scopes: bucket.length > 0 ? bucket : undefined,

@@ -64,6 +64,11 @@ export class Access {
     return new Access(call, bucket, { pool, container }, settings, upload && (JSON.parse(upload.note) as { facts?: UploadFacts }).facts);
   }
 
+  /** Whether S3's ACLs grant anything. */
+  get honorsAcls(): boolean {
+    return !this.call.ignoresPublicAcls && !this.settings.block.IgnorePublicAcls;
+  }
+
   /** The container's ACL admits the user, or the policy names them. */
   isSharedWith(identity: Identity): boolean {
     const { policy } = this.settings;
@@ -117,8 +122,8 @@ export class Access {
     return grantor !== undefined && this.aclsAllow(grantor, 'GetObject') && canRead(grantor, info) && canRead(PUBLIC, info);
   }
 
-  async mayRead(info: KeyInfo, record: ObjectRecord): Promise<boolean> {
-    const actors = this.actors(['GetObject'], info.key);
+  async mayRead(info: KeyInfo, record: ObjectRecord, action: Action = 'GetObject'): Promise<boolean> {
+    const actors = this.actors([action], info.key);
     if (actors.some((actor) => actor !== PUBLIC && canRead(actor, info))) return true;
     return actors.includes(PUBLIC) && this.isPublished(info, record);
   }
@@ -138,7 +143,7 @@ export class Access {
     const { identity, limits } = caller;
     const { label } = this.acls.container;
     const isWrite = NEED_OF[action] !== 'read';
-    if (isWrite && !identity) return 'Anonymous requests can only read.';
+    if (isWrite && !identity) return 'Anonymous requests can only read, whatever the policy allows: use a presigned URL or form.';
     const isListing = LIST_ACTIONS.includes(action) && exchange.method !== 'HEAD';
     const prefix = isOnObject(action) ? key : isListing ? (exchange.query.get('prefix') ?? '') : isWrite ? '' : undefined;
     if (!limitsAllow(limits, { bucket: label, prefix, isWrite })) return `The limits of the access key do not allow s3:${action} here.`;
@@ -164,7 +169,7 @@ export class Access {
   }
 
   private isIn(audience: Audience): boolean {
-    if (this.settings.block.IgnorePublicAcls) return false;
+    if (!this.honorsAcls) return false;
     return audience === 'public-read' ? this.call.allowsAnonymous : this.call.caller.identity !== undefined;
   }
 }

@@ -5,7 +5,7 @@ import { LruMap } from '@daos/gurt';
 
 import { S3Error, type S3ErrorCode } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
-import { uriEncode } from '../http/target.js';
+import { uriEncode, type Target } from '../http/target.js';
 import { SKEW_MS_MAX, checkSkew, expired, mismatch, type Claim } from './claim.js';
 
 export const ALGORITHM_V4 = 'AWS4-HMAC-SHA256';
@@ -55,11 +55,16 @@ export function headerClaimV4(exchange: Exchange, authorization: string): Claim<
   const date = exchange.header('x-amz-date') ?? exchange.header('date') ?? '';
   const timeMs = TIMESTAMP.test(date) ? timeOf(date) : Date.parse(date);
   checkSkew(timeMs);
-  const payloadHash = exchange.header('x-amz-content-sha256');
-  if (payloadHash === undefined) throw new S3Error('InvalidRequest', 'The header x-amz-content-sha256 is missing.');
+  const payloadHash = exchange.header('x-amz-content-sha256') ?? impliedPayloadHash(exchange);
   const timestamp = TIMESTAMP.test(date) ? date : new Date(timeMs).toISOString().replace(/[-:]|\.\d+/g, '');
   const [credential, signedHeaders, signature] = HEADER_FIELDS.map((field) => field.exec(authorization)?.[1]);
   return claimOf(exchange, { credential, signedHeaders, signature, timestamp, payloadHash }, 'AuthorizationHeaderMalformed');
+}
+
+/** curl 7 sends no hash. It signs an upload as if it were empty, and such a signature must not admit a body. */
+function impliedPayloadHash(exchange: Exchange): string {
+  if (!Number(exchange.header('content-length')) && exchange.header('transfer-encoding') === undefined) return EMPTY_SHA256;
+  throw new S3Error('InvalidRequest', `A request with a body needs the header x-amz-content-sha256: its SHA-256, or ${UNSIGNED_PAYLOAD}.`);
 }
 
 export function queryClaimV4(exchange: Exchange): Claim<SignatureChain> {
@@ -105,9 +110,12 @@ function claimOf(exchange: Exchange, fields: Fields, malformed: S3ErrorCode): Cl
     const key = signingKey(secret, scope);
     const context = `${timestamp}\n${scope}`;
     const headers = names.map((name) => `${name}:${exchange.sentHeader(name).replace(/[ \t]+/g, ' ')}\n`).join('');
-    const rest = `${canonicalQuery(target.query)}\n${headers}\n${signedHeaders}\n${fields.payloadHash}`;
+    const rest = `${headers}\n${signedHeaders}\n${fields.payloadHash}`;
     const isSigned = (path: string): boolean =>
-      isSignature(key, `${ALGORITHM_V4}\n${context}\n${hash('sha256', Buffer.from(`${method}\n${path}\n${rest}`, 'latin1'))}`, signature);
+      canonicalQueries(target).some((query) => {
+        const digest = hash('sha256', Buffer.from(`${method}\n${path}\n${query}\n${rest}`, 'latin1'));
+        return isSignature(key, `${ALGORITHM_V4}\n${context}\n${digest}`, signature);
+      });
     // Some clients sign the path as they send it, and others its canonical encoding.
     if (!isSigned(target.rawPath) && !isSigned(uriEncode(target.path, true))) throw mismatch();
     return new SignatureChain(key, context, signature);
@@ -120,13 +128,19 @@ function mustBeSigned(header: string): boolean {
   return header === 'host' || (header.startsWith('x-amz-') && header !== 'x-amz-content-sha256');
 }
 
-function canonicalQuery(query: ReadonlyMap<string, string>): string {
-  if (query.size === 0) return '';
-  const pairs = [...query].filter(([name]) => name !== 'X-Amz-Signature').map(([name, value]) => [uriEncode(name), uriEncode(value)]);
-  return pairs
-    .sort(([a = ''], [b = '']) => (a < b ? -1 : 1))
-    .map((pair) => pair.join('='))
-    .join('&');
+/** S3 sorts the values of a repeated name, and MinIO keeps their order. */
+function canonicalQueries({ parameters, query }: Target): string[] {
+  if (query.size === 0) return [''];
+  const pairs = parameters
+    .filter(([name]) => name !== 'X-Amz-Signature')
+    .map(([name, value]) => [uriEncode(name), uriEncode(value)] as const);
+  const sorted = (list: typeof pairs, by: 0 | 1): typeof pairs => list.toSorted((a, b) => Number(a[by] > b[by]) - Number(a[by] < b[by]));
+  const orders = parameters.length > query.size ? [sorted(pairs, 1), pairs] : [pairs];
+  return orders.map((order) =>
+    sorted(order, 0)
+      .map((pair) => pair.join('='))
+      .join('&'),
+  );
 }
 
 function timeOf(timestamp: string): number {

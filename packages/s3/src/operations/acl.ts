@@ -63,8 +63,8 @@ export async function putObjectAcl(call: BucketCall): Promise<void> {
 }
 
 export async function getBucketAcl(call: BucketCall): Promise<void> {
-  const { acl, block } = call.access.settings;
-  sendAcl(call, await call.bucket.keyspace.rootUid(), acl?.grantor && !block.IgnorePublicAcls ? acl.value : undefined);
+  const { acl } = call.access.settings;
+  sendAcl(call, await call.bucket.keyspace.rootUid(), acl?.grantor && call.access.honorsAcls ? acl.value : undefined);
 }
 
 export async function putBucketAcl(call: BucketCall): Promise<void> {
@@ -77,7 +77,7 @@ export function setBucketAcl(call: BucketCall, acl: string): Promise<void> {
 }
 
 function audienceOf(call: BucketCall, acl: string | undefined): Audience | undefined {
-  if (!isAudience(acl)) return undefined;
+  if (!isAudience(acl) || call.ignoresPublicAcls) return undefined;
   if (acl === 'public-read') checkPublic(call, 'The ACL public-read');
   if (call.access.settings.block.BlockPublicAcls)
     throw new S3Error('AccessDenied', `The public access block of the bucket forbids ${acl}.`);

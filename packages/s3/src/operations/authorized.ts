@@ -4,18 +4,32 @@ import type { Bucket } from '../buckets/bucket.js';
 import type { BucketCall, Call, OpenCall } from './call.js';
 
 export function inBucket<T>(call: Call, label: string, work: (call: OpenCall) => Promise<T>): Promise<T> {
-  const { buckets, grants, expirer, allowsAnonymous, exchange, caller, chain } = call;
+  const { buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls, exchange, caller, chain } = call;
   const open = async (bucket: Bucket): Promise<T> => {
     const access = await Access.of(call, bucket);
-    return work({ buckets, grants, expirer, allowsAnonymous, exchange, caller, chain, bucket, access });
+    return work({ buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls, exchange, caller, chain, bucket, access });
   };
   return buckets.use(label, open, { canRepeat: () => exchange.isRepeatable });
 }
 
 /** Runs `work` as an actor who may perform all of the actions. AccessDenied when there is none. */
 export function authorized<T>(call: OpenCall, actions: readonly Action[], key: string, work: (call: BucketCall) => Promise<T>): Promise<T> {
-  const { buckets, grants, expirer, allowsAnonymous, exchange, caller, chain, bucket, access } = call;
+  const { buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls, exchange, caller, chain, bucket, access } = call;
   return access.run(actions, key, (identity, hasNextActor) =>
-    work({ buckets, grants, expirer, allowsAnonymous, exchange, caller, chain, bucket, access, key, identity, hasNextActor }),
+    work({
+      buckets,
+      grants,
+      expirer,
+      allowsAnonymous,
+      ignoresPublicAcls,
+      exchange,
+      caller,
+      chain,
+      bucket,
+      access,
+      key,
+      identity,
+      hasNextActor,
+    }),
   );
 }

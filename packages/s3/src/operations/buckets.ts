@@ -56,7 +56,7 @@ export async function listBuckets(call: Call): Promise<void> {
 /** As in us-east-1, it succeeds for a bucket that the caller can already write to: clients call it before they upload. */
 export async function createBucket(call: Call): Promise<void> {
   const { exchange } = call;
-  const [label, acl] = [exchange.target.bucket, cannedAclOf(exchange)];
+  const [label, acl] = [exchange.target.bucket, call.ignoresPublicAcls ? undefined : cannedAclOf(exchange)];
   requireLimits(call, undefined);
   if (acl === 'public-read') checkPublic(call, 'The ACL public-read');
   if (isAudience(acl) && isLimited(call.caller.limits)) throw new S3Error('AccessDenied', `${acl} needs an access key without limits.`);

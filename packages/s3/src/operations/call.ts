@@ -19,6 +19,7 @@ export interface Services {
   readonly grants: Grants;
   readonly expirer: Expirer;
   readonly allowsAnonymous: boolean;
+  readonly ignoresPublicAcls: boolean;
 }
 
 /** A request whose signature, if any, was verified. */
@@ -58,9 +59,9 @@ export function parseInteger(name: string, text: string | undefined, min = 0, ma
   throw new S3Error('InvalidArgument', `${name} must be an integer from ${min} to ${max}.`);
 }
 
-/** Buckets are not versioned, so the only version of an object is `null`. */
+/** Buckets are not versioned, so the only version of an object is `null`. An empty ID names no version. */
 export function checkVersion(versionId: string | undefined): void {
-  if (versionId !== undefined && versionId !== 'null') throw new S3Error('InvalidArgument', 'Buckets have no versions but "null".');
+  if (versionId && versionId !== 'null') throw new S3Error('InvalidArgument', 'Buckets have no versions but "null".');
 }
 
 export function ownerXml(uid: number, { user, uid: callerUid }: Identity): XmlFields {

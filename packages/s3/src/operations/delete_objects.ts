@@ -4,6 +4,7 @@ import { forEachLimit } from '@daos/gurt';
 
 import { readDocument } from '../body/payload.js';
 import { toS3Error } from '../errors.js';
+import { normalizeKey } from '../http/target.js';
 import { malformedXml, parseXml, type XmlFields } from '../http/xml.js';
 import { authorized } from './authorized.js';
 import { checkVersion, type BucketCall, type OpenCall } from './call.js';
@@ -34,7 +35,7 @@ export async function deleteObjects(call: OpenCall): Promise<void> {
   const isQuiet = request.optional('Quiet')?.trim() === 'true';
   const objects = request.all('Object').map((object) => {
     const condition = ['ETag', 'Size', 'LastModifiedTime'].map((name) => object.optional(name));
-    return { Key: object.required('Key'), VersionId: object.optional('VersionId'), condition };
+    return { Key: normalizeKey(object.required('Key')), VersionId: object.optional('VersionId') || undefined, condition };
   });
   if (objects.length === 0 || objects.length > KEYS_MAX) throw malformedXml(`it must name 1 to ${KEYS_MAX} objects`);
   const errors = new Map<number, XmlFields>();

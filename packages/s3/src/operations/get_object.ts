@@ -14,7 +14,17 @@ import { headerValue, type Exchange } from '../http/exchange.js';
 import { parseRange, type ByteRange } from '../http/range.js';
 import { uriEncode } from '../http/target.js';
 import type { XmlFields } from '../http/xml.js';
-import { PARTS_MAX, lastModifiedOf, partsOf, quoted, recordOf, type ObjectPart, type ObjectRecord, type Pairs } from '../object_record.js';
+import {
+  BINARY_TYPE,
+  PARTS_MAX,
+  lastModifiedOf,
+  partsOf,
+  quoted,
+  recordOf,
+  type ObjectPart,
+  type ObjectRecord,
+  type Pairs,
+} from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumHeaders, checksumXml, integerParameter, parseInteger, type BucketCall } from './call.js';
 import { isNotModified } from './conditions.js';
 
@@ -72,6 +82,7 @@ export function getObject(call: BucketCall): Promise<void> {
       return exchange.send(304, headers);
     }
     headers['accept-ranges'] = 'bytes';
+    headers['x-content-type-options'] = 'nosniff';
     headers['content-type'] = typeByExtension(info.key);
     Object.assign(
       headers,
@@ -123,8 +134,8 @@ export function getObjectAttributes(call: BucketCall): Promise<void> {
   });
 }
 
-function typeByExtension(key: string): string {
-  return mime.getType(posix.extname(key)) ?? 'application/octet-stream';
+export function typeByExtension(key: string): string {
+  return mime.getType(posix.extname(key)) ?? BINARY_TYPE;
 }
 
 /** Undefined for the whole object. */

@@ -5,13 +5,16 @@ import type { KeyInfo, ListResult } from '@daos/dfs/keyspace';
 import { typeOf } from '../body/checksums.js';
 import { S3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
-import { uriEncode } from '../http/target.js';
+import { formatQuery, uriEncode } from '../http/target.js';
 import type { XmlFields } from '../http/xml.js';
 import { bareRecordOf, lastModifiedOf, quoted, recordOf, type ObjectRecord } from '../object_record.js';
 import { PAGE_ITEMS_MAX, integerParameter, ownerXml, type BucketCall } from './call.js';
+import { typeByExtension } from './get_object.js';
 
 /** A continuation token: its version, the ID of the listing, and the last key. */
 const TOKEN = /^1([0-9a-f]{16})([\w-]+)$/;
+/** Not every name of a header can be that of an XML element. */
+const ELEMENT_NAME = /^[\w.-]+$/;
 
 /** The parameters that all listings share. */
 export class ListParameters {
@@ -116,12 +119,25 @@ function parseToken(token: string): { listing: string; after: string } {
 /** The digest of a short file reveals its content, so only those who may read a file see it. */
 async function objectsXml(call: BucketCall, parameters: ListParameters, { keys }: ListResult, hasOwner: boolean): Promise<XmlFields[]> {
   const objects: XmlFields[] = [];
+  const hasMetadata = call.exchange.query.get('metadata') === 'true';
   for (const info of keys) {
     const record = recordOf(info);
     const shown = (await call.access.mayRead(info, record)) ? record : bareRecordOf(info);
-    objects.push(objectXml(parameters, info, shown, hasOwner ? ownerXml(info.uid, call.identity) : undefined));
+    const object = objectXml(parameters, info, shown, hasOwner ? ownerXml(info.uid, call.identity) : undefined);
+    objects.push(hasMetadata && shown === record ? { ...object, ...(await metadataXml(call, info, record)) } : object);
   }
   return objects;
+}
+
+/** MinIO's extension, by which `mc find` selects. It capitalizes the names of user metadata. */
+async function metadataXml({ access }: BucketCall, info: KeyInfo, record: ObjectRecord): Promise<XmlFields> {
+  const UserMetadata: Record<string, string> = { 'content-type': typeByExtension(info.key) };
+  for (const [name, value] of record.headers) {
+    const element = name.startsWith('x-') ? name.replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase()) : name;
+    if (ELEMENT_NAME.test(element)) UserMetadata[element] = Buffer.from(value, 'latin1').toString();
+  }
+  const showsTags = record.tags.length > 0 && (await access.mayRead(info, record, 'GetObjectTagging'));
+  return { UserMetadata, UserTags: showsTags ? formatQuery(record.tags) : undefined };
 }
 
 function objectXml(parameters: ListParameters, info: KeyInfo, { etag, checksum }: ObjectRecord, Owner: XmlFields | undefined): XmlFields {

@@ -6,7 +6,7 @@ import { objectPayload } from '../body/payload.js';
 import type { Form } from '../body/form.js';
 import { S3Error } from '../errors.js';
 import { headerValue, isHeaderName, type Exchange } from '../http/exchange.js';
-import { uriEncode } from '../http/target.js';
+import { formatQuery, normalizeKey, uriEncode } from '../http/target.js';
 import { CONTENT_HEADERS, quoted } from '../object_record.js';
 import { checksumHeaders, type BucketCall } from './call.js';
 import { descriptionOf, store } from './put_object.js';
@@ -30,11 +30,9 @@ export function adoptForm(exchange: Exchange, form: Form): void {
     headers[name] = headerValue(name, value);
   }
   const tagging = form.fields.get('tagging');
-  if (tagging !== undefined)
-    headers['x-amz-tagging'] = tagsOfDocument(Buffer.from(tagging))
-      .map((tag) => tag.map((text) => uriEncode(text)).join('='))
-      .join('&');
-  exchange.adopt({ key, headers, fields: form.fields, body: withinRange(form.file(), range) });
+  if (tagging !== undefined) headers['x-amz-tagging'] = formatQuery(tagsOfDocument(Buffer.from(tagging)));
+  // The form's policy is part of its signature, and spells the key as the form does.
+  exchange.adopt({ key: normalizeKey(key), headers, fields: form.fields, body: withinRange(form.file(), range) });
 }
 
 export async function postObject(call: BucketCall): Promise<void> {

@@ -5,12 +5,12 @@ import { DigestedData, type Content } from '../body/digests.js';
 import { BODY_BYTES_MAX, objectPayload } from '../body/payload.js';
 import { S3Error, noSuchKey } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
-import { parseCopySource, splitAt } from '../http/target.js';
 import { encodeRecord, quoted, recordOf, storedHeadersOf, type Description, type ObjectRecord } from '../object_record.js';
 import { objectAclOf, type ObjectAcl } from './acl.js';
 import { authorized, inBucket } from './authorized.js';
-import { checkVersion, checksumHeaders, checksumXml, type BucketCall } from './call.js';
+import { checksumHeaders, checksumXml, type BucketCall } from './call.js';
 import { isNotModified, preconditionFailed, writeCondition } from './conditions.js';
+import { copySourceOf } from './copy_source.js';
 import { expirationHeader, withObject } from './get_object.js';
 import { tagsOfHeader } from './tagging.js';
 
@@ -43,8 +43,8 @@ export async function copyObject(call: BucketCall): Promise<void> {
   const algorithm = named === undefined ? undefined : parseAlgorithm(named);
   const source = copySourceOf(exchange);
   const isInPlace = source.bucket === exchange.target.bucket && source.key === call.key && !algorithm;
-  if (isInPlace && !replacesHeaders) throw new S3Error('InvalidRequest', 'A copy of an object to itself must replace its metadata.');
   const copy = withCopySource(call, (object, record) => {
+    if (isInPlace && !replacesHeaders) throw new S3Error('InvalidRequest', 'A copy of an object to itself must replace its metadata.');
     if (isInPlace) return redescribe(call, describe, exposure);
     const { size } = object.info;
     if (size > BODY_BYTES_MAX) throw new S3Error('InvalidRequest', 'A source of more than 5 GiB must be copied in parts.');
@@ -107,14 +107,6 @@ async function redescribe(
   });
   if (!before) throw noSuchKey();
   return recordOf(before);
-}
-
-function copySourceOf(exchange: Exchange): { bucket: string; key: string } {
-  const { path, query } = parseCopySource(exchange.header('x-amz-copy-source') ?? '');
-  checkVersion(query.get('versionId'));
-  const [bucket, key] = splitAt(path, '/');
-  if (bucket === '' || key === '') throw new S3Error('InvalidArgument', 'x-amz-copy-source must have the form BUCKET/KEY.');
-  return { bucket, key };
 }
 
 function isReplaced(exchange: Exchange, what: 'metadata' | 'tagging'): boolean {

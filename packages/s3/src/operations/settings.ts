@@ -26,9 +26,11 @@ export async function getBucketPolicy({ exchange, bucket }: BucketCall): Promise
   exchange.send(200, { 'content-type': 'application/json' }, Buffer.from(inForce));
 }
 
-export async function getBucketPolicyStatus({ exchange, bucket }: BucketCall): Promise<void> {
+export async function getBucketPolicyStatus({ exchange, bucket, ignoresPublicAcls }: BucketCall): Promise<void> {
   const { policy, acl } = await currentSettings(bucket);
-  exchange.sendXml('PolicyStatus', { IsPublic: (policy?.grantor !== undefined && policy.value.isPublic) || acl?.grantor !== undefined });
+  exchange.sendXml('PolicyStatus', {
+    IsPublic: (policy?.grantor !== undefined && policy.value.isPublic) || (acl?.grantor !== undefined && !ignoresPublicAcls),
+  });
 }
 
 export async function putBucketPolicy(call: BucketCall): Promise<void> {
