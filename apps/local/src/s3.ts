@@ -28,8 +28,11 @@ export interface LocalGatewayOptions {
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly allowAnonymous?: boolean;
+  readonly ignorePublicAcls?: boolean;
   readonly corsOrigin?: readonly string[];
   readonly domain?: readonly string[];
+  /** Receives notices about access keys. */
+  readonly onStep?: (step: string) => void;
   /** Cancels the start. */
   readonly signal?: AbortSignal;
 }
@@ -54,7 +57,7 @@ export class LocalGateway implements Restartable {
     options: LocalGatewayOptions = {},
   ): Promise<LocalGateway> {
     const { folder } = system;
-    const key = await ensureAccessKey(folder, options.credentials);
+    const key = await ensureAccessKey(folder, options.credentials, options.onStep);
     for (const bucket of options.bucket ?? []) await ensureContainer(folder.runDir, POOL_LABEL, bucket);
     const launch = async (at: number, signal: AbortSignal | undefined): Promise<ManagedProcess> => {
       const process = spawnOn(system, ['s3', 'daos_s3', ...argumentsOf(at, options)], { env: addedEnv, readsOutput: true });
@@ -91,7 +94,7 @@ export class LocalGateway implements Restartable {
 
 function argumentsOf(
   port: number,
-  { host = LOOPBACK.address, tlsCert, tlsKey, allowAnonymous, corsOrigin, domain }: LocalGatewayOptions,
+  { host = LOOPBACK.address, tlsCert, tlsKey, allowAnonymous, ignorePublicAcls, corsOrigin, domain }: LocalGatewayOptions,
 ): string[] {
   const valued = {
     pool: POOL_LABEL,
@@ -103,7 +106,7 @@ function argumentsOf(
     domain,
   };
   const words = Object.entries(valued).flatMap(([name, values = []]) => [values].flat().flatMap((value) => [`--${name}`, value]));
-  return allowAnonymous ? [...words, '--allow-anonymous'] : words;
+  return [...words, ...(allowAnonymous ? ['--allow-anonymous'] : []), ...(ignorePublicAcls ? ['--ignore-public-acls'] : [])];
 }
 
 /** With TLS, clients need a name that the certificate has. */

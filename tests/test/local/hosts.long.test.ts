@@ -76,11 +76,15 @@ const missing = machinesMissing();
       await succeeds('daos', `cd ~owner; ${healthcheck.test.slice(1).join(' ')}`);
       await succeeds('laptop', 'curl -f http://minio:9000/minio/health/cluster');
 
-      const [alias = '', ...lines] = await printedCommands(MINIO_PAGE);
+      const [findHidden = '', alias = '', ...lines] = await printedCommands(MINIO_PAGE);
       await client(
         `${alias}; mkdir -p /tmp/in/tmp; echo text > '/tmp/in/tmp/a ü+.txt'; : > /tmp/in/empty; head -c 70MB /dev/urandom > /tmp/in/large`,
       );
       await client('for bucket in uploads assets; do mc mb old/$bucket; mc cp --recursive --attr color=blue /tmp/in/ old/$bucket; done');
+      await client('for key in img img-2 img/thumb; do echo x | mc pipe old/assets/$key; done');
+      expect(await ok('minio', findHidden.replace('/data', '/tmp/data'))).toBe('/tmp/data/assets/img/thumb/\n');
+      // As an earlier pass leaves an object that was deleted since.
+      await client(`${lines[0]}; echo x | mc pipe new/uploads/deleted`);
       const outputs: Record<string, string> = {};
       for (const line of lines) outputs[line.split(' ', 3).join(' ')] = await (line.startsWith('daos') ? server : client)(`${line} 2>&1`);
       expect(Object.values(outputs).join('')).not.toContain('ERROR');
@@ -95,6 +99,8 @@ const missing = machinesMissing();
       const get = (path: string) => client(`curl -si -H 'Origin: https://app.example.com' 'http://daos:9000/${path}?v=3'`);
       expect(await get('assets/empty')).toMatch(/^HTTP\/1.1 200[^]*allow-origin: https:\/\/app.example.com/i);
       expect(await get('uploads/empty')).toMatch(/^HTTP\/1.1 403/);
+      await client('rclone copyto --s3-acl public-read /tmp/in/empty new:uploads/invoice');
+      expect(await get('uploads/invoice')).toMatch(/^HTTP\/1.1 403/);
       await expect(client('mc anonymous set public new/assets')).rejects.toThrow('anonymous uploads are not supported');
       await expect(client('mc version enable new/assets')).rejects.toThrow(/not supported/);
       expect(await client('MC_HOST_r=http://reports:reports-secret@daos:9000 mc ls r')).toMatch(/^[^\n]*uploads\/\n$/);

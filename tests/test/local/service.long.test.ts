@@ -178,11 +178,18 @@ describe('daos_local', () => {
       { id: 'app', secret: 'second secret' },
       { id: 'next.app', secret: 'third secret' },
     ];
+    await start('--s3 0');
+    const [id = '', secret = ''] = (await shell('printf "%s %s" "$AWS_ACCESS_KEY_ID" "$AWS_SECRET_ACCESS_KEY"')).split(' ');
+    expect(await request({ id, secret }, 'GET', '/home')).toBe(200);
+    await shell('echo another-secret | daos s3 import-key tank created');
+    await stop();
     for (const key of choices) {
       await start('--s3 0 --bucket one,two', { DAOS_LOCAL_ACCESS_KEY: key.id, DAOS_LOCAL_SECRET_KEY: key.secret });
       expect(await Promise.all(choices.map((each) => request(each, 'GET', '/two')))).toEqual(
         choices.map((each) => (each === key ? 200 : 403)),
       );
+      expect(await request({ id, secret }, 'GET', '/home')).toBe(403);
+      expect(output).toContain('full access: created;');
       expect(await shell('eval "$(daos_local env)"; printf %s "$AWS_SECRET_ACCESS_KEY"')).toBe(key.secret);
       await stop();
     }

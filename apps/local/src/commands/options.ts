@@ -28,7 +28,7 @@ export interface StartFlags
   extends
     MountFlags,
     Pick<FolderOptions, 'dir' | 'targets' | 'engines' | 'servers' | 'port' | 'fabricPort' | 'provider' | 'listen'>,
-    Omit<LocalGatewayOptions, 'host' | 'credentials' | 'signal'> {
+    Omit<LocalGatewayOptions, 'host' | 'credentials' | 'onStep' | 'signal'> {
   readonly size?: bigint;
   readonly degraded?: boolean;
   readonly insecure?: boolean;
@@ -88,6 +88,7 @@ function gatewayOptions(): Option[] {
     option('--tls-cert <file>', 'serve HTTPS with this certificate chain (PEM)').argParser(absolute),
     option('--tls-key <file>', 'private key of the certificate (PEM)').argParser(absolute),
     option('--allow-anonymous', 'let bucket policies and the ACL public-read admit reads without a signature'),
+    option('--ignore-public-acls', 'accept ACLs such as public-read, but let only bucket policies grant access'),
     option('--cors-origin <origins>', 'let pages of these origins, or "*", use buckets without CORS rules').argParser(listOf(checkOrigin)),
     option('--domain <names>', 'also accept BUCKET.NAME as the host').argParser(listOf()),
   ].map((each) => each.helpGroup('With --s3:'));

@@ -72,7 +72,7 @@ async function scheduleSnapshots({ agentDir }: LocalSystem, labels: readonly str
 
 async function serveS3(service: Service, system: LocalSystem, endpoint: string, options: LocalGatewayOptions): Promise<void> {
   const [host = '', port] = endpoint.split(/:(?=\d+$)/);
-  const gateway = await LocalGateway.start(system, Number(port), {}, { ...options, host, signal: service.signal });
+  const gateway = await LocalGateway.start(system, Number(port), {}, { ...options, host, onStep: printStep, signal: service.signal });
   service.add(gateway);
   service.addresses.s3 = gateway.url;
   const scope = new URL(gateway.url).hostname === host ? '' : ` (listening on ${host})`;
