@@ -1,2 +1,3 @@
+export type { HostReport } from './reports.js';
 export type { ConsoleOptions } from './settings.js';
 export { WebConsole } from './web_console.js';

@@ -4,13 +4,17 @@ import type { ControlClient } from '@daos/control';
 
 import { Activity } from './activity.js';
 import { queryHealth } from './health.js';
-import type { Reports } from './reports.js';
+import type { HostReport, Reports } from './reports.js';
 import { querySpace } from './space.js';
 
 /** Just below the intervals at which the page polls. */
-const MAX_AGE_MS = { health: 1_500, space: 4_000, activity: 1_500 };
+const MAX_AGE_MS = { health: 1_500, space: 4_000, activity: 1_500, host: 4_000 };
 /** So that the charts have a history when a page is opened. */
 const SAMPLE_MS = 10_000;
+
+export type HostQuery = () => Promise<HostReport>;
+
+const NO_HOST: HostQuery = () => Promise.resolve({ disks: [], problems: [] });
 
 /** A query whose result all callers share while it is in progress and for `maxAgeMs` after it. */
 class SharedQuery<T> {
@@ -47,7 +51,7 @@ export class Monitor {
   private readonly queries: { readonly [Name in keyof Reports]: SharedQuery<Reports[Name]> };
   private readonly sampler: NodeJS.Timeout;
 
-  constructor(client: ControlClient) {
+  constructor(client: ControlClient, queryHost: HostQuery = NO_HOST) {
     const activity = new Activity(client);
     const health = new SharedQuery(MAX_AGE_MS.health, async (signal) => {
       const report = await queryHealth(client, signal);
@@ -58,6 +62,7 @@ export class Monitor {
       health,
       space: new SharedQuery(MAX_AGE_MS.space, async (signal) => querySpace(client, await health.get(), signal)),
       activity: new SharedQuery(MAX_AGE_MS.activity, (signal) => activity.query(signal)),
+      host: new SharedQuery(MAX_AGE_MS.host, queryHost),
     };
     const sample = async (): Promise<unknown> => {
       await activity.discover();

@@ -5,6 +5,29 @@ export interface Reports {
   readonly health: HealthReport;
   readonly space: SpaceReport;
   readonly activity: ActivityReport;
+  readonly host: HostReport;
+}
+
+/** What the program that runs a whole system on one host knows of it. Empty for other systems. */
+export interface HostReport {
+  readonly disks: readonly DiskReport[];
+  /** Absent when S3 was not asked for. */
+  readonly gateway?: GatewayReport | undefined;
+  readonly problems: readonly Problem[];
+}
+
+export interface DiskReport {
+  readonly path: string;
+  /** As `daos_local status` names it. */
+  readonly state: string;
+  /** Of its file system. Undefined when it is missing. */
+  readonly usage: Usage | undefined;
+}
+
+export interface GatewayReport {
+  /** Undefined when it has never started. */
+  readonly url: string | undefined;
+  readonly isServing: boolean;
 }
 
 /** `unresponsive`: the pool service did not reply, which says nothing about the data. */

@@ -6,7 +6,8 @@ import type { ContainerSpace, HealthReport, RankSpace, SpaceReport, TargetSpace,
 
 const RANK_TIMEOUT_MS = 3_000;
 const QUERIES_IN_FLIGHT_MAX = 16;
-const CONTAINERS_MAX = 100;
+/** As many as the health of a pool lists, because the page joins the two. */
+const CONTAINERS_MAX = 256;
 
 /** `dmg pool query-targets` for every joined rank of every pool that responds, and the use of its containers. */
 export async function querySpace(client: ControlClient, { pools, ranks }: HealthReport, signal: AbortSignal): Promise<SpaceReport> {

@@ -8,7 +8,7 @@ import type { ControlClient } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
 import { hasToken, isAllowedHost } from './access.js';
-import { Monitor } from './monitor.js';
+import { Monitor, type HostQuery } from './monitor.js';
 import { loadSettings, type ConsoleOptions, type Settings } from './settings.js';
 
 const CONNECTIONS_MAX = 256;
@@ -69,9 +69,9 @@ export class WebConsole {
   }
 
   /** Listens. The system need not be running. */
-  static async start(client: ControlClient, options: ConsoleOptions): Promise<WebConsole> {
+  static async start(client: ControlClient, options: ConsoleOptions, queryHost?: HostQuery): Promise<WebConsole> {
     const settings = await loadSettings(options);
-    const webConsole = new WebConsole(settings, new Monitor(client));
+    const webConsole = new WebConsole(settings, new Monitor(client, queryHost));
     await once(webConsole.server.listen(settings.port, settings.host), 'listening').catch((cause: unknown) => {
       throw new Error(`cannot listen on ${options.listen}: ${errorMessage(cause)}; choose another address with --listen`, { cause });
     });

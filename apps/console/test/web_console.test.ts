@@ -51,7 +51,7 @@ it('serves the page and all that it refers to, under a content security policy a
 });
 
 it('requires the token for every report', async () => {
-  for (const name of ['health', 'space', 'activity']) {
+  for (const name of ['health', 'space', 'activity', 'host']) {
     for (const authorization of ['', TOKEN, `Bearer ${TOKEN}x`]) {
       expect((await send(`/api/${name}`, { headers: { authorization } })).status).toBe(401);
     }

@@ -3,6 +3,7 @@ import { useEffect, type ReactNode } from 'react';
 import type { HealthReport } from '../src/reports';
 import { Events } from './events';
 import { Header } from './header';
+import { Host, withHost } from './host';
 import { Login, useToken } from './login';
 import { Overview, StatusBanner } from './overview';
 import { Performance } from './performance';
@@ -29,7 +30,8 @@ function Dashboard(session: { readonly token: string; readonly onRefused: () => 
   const polled = useReport('health', session, nowMs);
   const space = useReport('space', session, nowMs).report;
   const activity = useReport('activity', session, nowMs).report;
-  const health = polled.isLoading ? undefined : (polled.report ?? unreachable(polled.error ?? NO_RECENT_DATA));
+  const host = useReport('host', session, nowMs).report;
+  const health = polled.isLoading ? undefined : withHost(polled.report ?? unreachable(polled.error ?? NO_RECENT_DATA), host);
   const isReachable = health !== undefined && health.status !== 'unreachable';
   const title = [health && STATUS[health.status].label, health?.system, 'DAOS console'].filter(Boolean).join(' · ');
   useEffect(() => {
@@ -41,6 +43,7 @@ function Dashboard(session: { readonly token: string; readonly onRefused: () => 
       <Header system={health?.system} updatedMs={polled.report && polled.receivedMs} hasSections={isReachable} />
       <main>
         <StatusBanner health={health} />
+        {host && <Host {...host} />}
         {isReachable && (
           <>
             <Overview health={health} space={space} />

@@ -140,6 +140,7 @@ function Capacity({ space }: { readonly space: SpaceReport | undefined }): React
           </div>
         ))}
       </dl>
+      {tiers.length > 0 && <small className="muted">Raw space, which includes redundancy and reserves</small>}
     </Tile>
   );
 }

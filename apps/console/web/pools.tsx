@@ -1,7 +1,7 @@
 import { useState, type ReactNode } from 'react';
 
-import type { ContainerSpace, PoolDetails, PoolReport, PoolSpace, RankSpace, SpaceReport, TargetSpace } from '../src/reports';
-import { formatBytes, formatCount, plural } from './format';
+import type { PoolReport, PoolSpace, RankSpace, SpaceReport, TargetSpace } from '../src/reports';
+import { Containers } from './containers';
 import { rebuildSummary } from './rebuild';
 import { TIERS, UsageBar, isInService, targetsInService, totalOf, usageText } from './usage';
 import { Badge, Failures, STATUS, Section } from './widgets';
@@ -63,8 +63,7 @@ function Pool({ pool: { uuid, name, status, tolerance, details }, space, startsO
             <dd>{details.rebuild ? rebuildSummary(details.rebuild) : 'unknown'}</dd>
           </dl>
           {space && space.ranks.length > 0 && <Targets ranks={space.ranks} />}
-          <Containers {...details} />
-          {space && details.containerCount > 0 && <ContainerUse containers={space.containers} total={details.containerCount} />}
+          <Containers details={details} spaces={space?.containers ?? []} />
         </>
       )}
     </details>
@@ -105,82 +104,5 @@ function Target({ rank, index, target }: { readonly rank: number; readonly index
         ))}
       </div>
     </li>
-  );
-}
-
-function Containers({ containers, containerCount }: PoolDetails): ReactNode {
-  const note = containers.length < containerCount ? `the ${formatCount(containers.length)} that tolerate the least` : '';
-  return (
-    <>
-      <h4>
-        {plural(containerCount, 'container')} <span className="muted">{note}</span>
-      </h4>
-      {containers.length > 0 && (
-        <div className="scroll" tabIndex={0} role="group" aria-label="Containers">
-          <table>
-            <thead>
-              <tr>
-                <th>Name</th>
-                <th className="number">Redundancy factor</th>
-                <th className="number">Failures tolerated</th>
-              </tr>
-            </thead>
-            <tbody>
-              {containers.map(({ name, redundancyFactor, failures }) => (
-                <tr key={name}>
-                  <td>{name}</td>
-                  <td className="number">{redundancyFactor}</td>
-                  <td className="number">
-                    <Failures count={failures} />
-                  </td>
-                </tr>
-              ))}
-            </tbody>
-          </table>
-        </div>
-      )}
-    </>
-  );
-}
-
-function ContainerUse({ containers, total }: { readonly containers: readonly ContainerSpace[]; readonly total: number }): ReactNode {
-  if (containers.length === 0) return <p className="muted">The pool did not report the space of its containers.</p>;
-  return (
-    <>
-      <h4>
-        Space per container{' '}
-        <span className="muted">{containers.length < total ? `the ${formatCount(containers.length)} fullest` : ''}</span>
-      </h4>
-      <div className="scroll" tabIndex={0} role="group" aria-label="Space per container">
-        <table>
-          <thead>
-            <tr>
-              <th>Name</th>
-              <th className="number">Used</th>
-              <th className="number">Quota</th>
-              <th>Share of quota</th>
-              <th className="number">Snapshots and old versions</th>
-              <th className="number">Total quota</th>
-            </tr>
-          </thead>
-          <tbody>
-            {containers.map(({ name, usedBytes, quotaBytes, retainedBytes, totalQuotaBytes }) => (
-              <tr key={name}>
-                <td>{name}</td>
-                <td className="number">{formatBytes(usedBytes)}</td>
-                <td className="number">{quotaBytes === 0 ? 'none' : formatBytes(quotaBytes)}</td>
-                <td>
-                  {quotaBytes > 0 && (
-                    <UsageBar usage={{ usedBytes: Math.min(usedBytes, quotaBytes), totalBytes: quotaBytes }} subject={name} />
-                  )}
-                </td>
-                <td className="number">{formatBytes(retainedBytes)}</td>
-                <td className="number">{totalQuotaBytes === 0 ? 'none' : formatBytes(totalQuotaBytes)}</td>
-              </tr>
-            ))}
-          </tbody>
-        </table>
-      </div>
-    </>
   );
 }

@@ -2,7 +2,7 @@ import { useEffect, useState } from 'react';
 
 import type { Reports } from '../src/reports';
 
-const INTERVAL_MS: Readonly<Record<keyof Reports, number>> = { health: 2_000, space: 5_000, activity: 2_000 };
+const INTERVAL_MS: Readonly<Record<keyof Reports, number>> = { health: 2_000, space: 5_000, activity: 2_000, host: 5_000 };
 /** A report expires when the next one is this late, whether the system, the console or this browser has stalled. */
 const LATE_MS_MAX = 8_000;
 const REQUEST_TIMEOUT_MS = 30_000;

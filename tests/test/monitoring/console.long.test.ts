@@ -102,9 +102,9 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
     expect(await region('Failures tolerated').locator('dd').allInnerTexts()).toEqual(['2', '1', '0']);
     await reaches('engine_pool_svc_failures_tolerated', (total) => total === 1);
     expect(await region('Ranks').getByText('Joined', { exact: true }).count()).toBe(RANKS.length);
-    expect(await containerRow('Containers').getByRole('cell').allInnerTexts()).toEqual(['datasets', '2', '2']);
-    await containerRow('Space per container').waitFor();
-    expect(await containerRow('Space per container').innerText()).toMatch(/^datasets\s+0 B\s+1(\.0+)? GB.*\s0 B\s+2(\.0+)? GB/s);
+    await containerRow('Containers').getByRole('meter').waitFor({ state: 'attached' });
+    expect(await page.getByRole('row', { name: 'datasets' }).innerText()).toMatch(/^datasets\s+0 B\s+1 GB\s+0%\s+0 B\s+2 GB\s+2\s+2$/);
+    expect(await region('Disks').count()).toBe(0);
     await page.getByRole('meter', { name: /^Rank 3, target 0, data: .* of \d.* used$/ }).waitFor();
   });
 
