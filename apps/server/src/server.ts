@@ -210,6 +210,7 @@ export class DaosServer {
       systemName: config.systemName,
       self,
       secure: !config.transport.allow_insecure,
+      listenHost: config.listenHost,
       localCallers: new LocalCallers(),
       serverHosts: new ServerHosts({
         listed: [...config.replicas.map(hostOfAddress), ...config.transport.server_hosts],

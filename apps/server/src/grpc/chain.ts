@@ -17,6 +17,7 @@ import {
 import { FAULT_POOL_LOCKED, faultWrongSystem } from '../faults.js';
 import { componentOfCommonName, isBetweenServers, mayCall } from './authorization.js';
 import type { LocalCallers } from './local_caller.js';
+import { relayOf, relayedError } from './relayed.js';
 import { hostOfPeer, type ServerHosts } from './server_hosts.js';
 import { checkVersion, splitSystemName, type Component, type Version } from './version_check.js';
 
@@ -45,6 +46,7 @@ export interface ChainOptions {
   readonly systemName: string;
   readonly self: Version;
   readonly secure: boolean;
+  readonly listenHost?: string;
   /** Judge callers where there are no certificates: those of this host, and others. */
   readonly localCallers: LocalCallers;
   readonly serverHosts: ServerHosts;
@@ -81,7 +83,7 @@ export async function runUnary<Req, Resp>(
     const isAbandoned = call.cancelled && (error as Error | undefined)?.name === 'AbortError';
     if (isAbandoned || isNoNews(error)) options.log.debug(line);
     else options.log.error(line);
-    return { error: toGrpcStatus(error, makeMetadata) };
+    return { error: toGrpcStatus(relayedError(error, relayOf(options.listenHost, call.getPeer())), makeMetadata) };
   }
 }
 

@@ -162,7 +162,7 @@ function systemHandlers(context: ServerContext): Handlers {
       replicas: [...ms.replicas],
       DownReplicas: [],
     }),
-    getAttachInfo: async (request: GetAttachInfoReq) => attachInfo(context, request),
+    getAttachInfo: async (request: GetAttachInfoReq, { peer }) => attachInfo(context, request, peer),
     systemQuery: byHostName(async (request: SystemQueryReq) => querySystem(context, request)),
     systemStop: byHostName(async (request: SystemStopReq) => stopSystem(context, request)),
     systemStart: byHostName(async (request: SystemStartReq) => startSystem(context, request)),

@@ -3,6 +3,7 @@ import { GetAttachInfoResp, type ClientNetHint, type GetAttachInfoReq } from '@d
 
 import type { ServerContext } from '../context.js';
 import { hardwareType } from '../ctl/network_scan.js';
+import { relayOf, relayedAddress } from '../grpc/relayed.js';
 import { isLeftOutOfGroup } from '../system/member.js';
 
 const CRT_TIMEOUT_SECONDS_DEFAULT = 60;
@@ -10,7 +11,7 @@ const CRT_TIMEOUT_SECONDS_DEFAULT = 60;
 const FABRIC_CERTIFICATES = ['D_TLS_CA_CERT=daosCA.crt', 'D_TLS_CERT=client.crt', 'D_TLS_KEY=client.key'];
 
 /** What a client needs to reach the engines: their URIs, and how to set up its own network. */
-export function attachInfo(context: ServerContext, request: GetAttachInfoReq): GetAttachInfoResp {
+export function attachInfo(context: ServerContext, request: GetAttachInfoReq, peer: string): GetAttachInfoResp {
   const db = context.ms.requireReplica();
   const members = db.state.members.filter((member) => !isLeftOutOfGroup(member) && member.fabricUri !== '');
   if (members.length === 0) throw new Error(Sentinel.EMPTY_GROUP_MAP);
@@ -18,10 +19,11 @@ export function attachInfo(context: ServerContext, request: GetAttachInfoReq): G
   const msRanks = members.filter((member) => replicas.includes(member.address)).map((member) => member.rank);
   const shown = request.allRanks ? members : members.filter((member) => msRanks.includes(member.rank));
   const [major, minor, patch] = DAOS_VERSION.split('.').map(Number);
+  const relay = relayOf(context.config.listenHost, peer);
   return GetAttachInfoResp.fromPartial({
     rankUris: shown.map((member) => ({
       rank: member.rank,
-      uri: member.fabricUri,
+      uri: relayedAddress(member.fabricUri, relay),
       providerIdx: 0,
       numCtxs: member.fabricContexts,
     })),
