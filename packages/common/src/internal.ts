@@ -1,4 +1,5 @@
 export { errnoNameOf } from './disk_error.js';
+export { lackOfRoom } from './disk_room.js';
 export { FEATURE_LEVEL, FEATURE_LEVELS, FeatureLevel, RECORDED_LEVEL_MIN, type PoolMigration } from './feature_level.js';
 export { PoolFeatures, featuresOf, isUnknownRpc, needsLevel, olderServerError, orEarlier } from './older_peers.js';
 export { hedged, type HedgeRules } from './hedged.js';

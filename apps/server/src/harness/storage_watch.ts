@@ -1,18 +1,10 @@
-import { constants } from 'node:fs';
-import { open, statfs } from 'node:fs/promises';
-
-import { diskError, isNoRoom } from '@daos/common';
+import { lackOfRoom } from '@daos/common/internal';
 
 import type { EngineInstance } from './instance.js';
 
 const LOOK_MS = 2_000;
 /** A leader that was told may forget, or another one may have taken over. */
 const REPEAT_MS = 60_000;
-/** Engines refuse updates while an index lacks as much for what frees space. */
-const LEFT_BYTES_MIN = 4 * 1024 * 1024;
-const PROBE_BYTES = 64 * 1024;
-/** A file without a name, which Node.js has no constant for: it is gone when it is closed. */
-const O_TMPFILE = 0o20200000;
 
 /** An engine whose storage is looked at. */
 export interface WatchedEngine {
@@ -69,22 +61,4 @@ export class StorageWatch {
 
 export function watched({ rank, state, storage }: EngineInstance): WatchedEngine {
   return { rank, isReady: state === 'Ready', folders: [storage.mount, ...storage.dataFolders] };
-}
-
-/** Why nothing can be stored in a folder, and what to do; undefined when there is room. A quota shows only when something is written. */
-export async function lackOfRoom(folder: string): Promise<string | undefined> {
-  try {
-    const { bavail, bsize } = await statfs(folder);
-    if (bavail * bsize < LEFT_BYTES_MIN) throw Object.assign(new Error('full'), { code: 'ENOSPC' });
-    const probe = await open(folder, O_TMPFILE | constants.O_RDWR, 0o600);
-    try {
-      await probe.write(Buffer.alloc(PROBE_BYTES));
-    } finally {
-      await probe.close();
-    }
-  } catch (error) {
-    // some file systems have no such files, and a folder may be gone: that is another matter
-    if (isNoRoom(error)) return diskError(error, folder).detail;
-  }
-  return undefined;
 }

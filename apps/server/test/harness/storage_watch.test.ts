@@ -1,7 +1,9 @@
 import { spawnSync } from 'node:child_process';
 import { tmpdir } from 'node:os';
 
-import { lackOfRoom, StorageWatch } from '../../src/harness/storage_watch.js';
+import { lackOfRoom } from '@daos/common/internal';
+
+import { StorageWatch } from '../../src/harness/storage_watch.js';
 import { RankNotes } from '../../src/system/rank_notes.js';
 
 it('a full file system of an engine is told at once, every minute, and when it has room again', async () => {
@@ -44,7 +46,7 @@ it('room on a file system is found out by writing, and leaves nothing', async ()
     const before = await lackOfRoom('/mnt');
     try { writeFileSync('/mnt/ballast', Buffer.alloc(2 ** 23)); } catch {}
     console.log(JSON.stringify([before ?? 'room', await lackOfRoom('/mnt'), readdirSync('/mnt')]));`;
-  const module = new URL('../../src/harness/storage_watch.js', import.meta.url).pathname;
+  const module = '@daos/common/internal';
   const small = ['-Urm', 'sh', '-c', 'mount -t tmpfs -o size=6m small /mnt && exec "$@"', 'sh'];
   const { status, stdout } = spawnSync('unshare', [...small, process.execPath, '--input-type=module', '-e', script, module], {
     encoding: 'utf8',

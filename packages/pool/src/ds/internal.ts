@@ -6,6 +6,7 @@ import type { PoolRollback, RollbackOptions } from './restore/restores.js';
 import { POOL_SYSTEM } from './system.js';
 
 export { faultyDevicesOf } from './faults/faulty_devices.js';
+export { DISK_FULL } from './faults/target_report.js';
 export { dsPoolSvcOmit } from './membership/client.js';
 export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';

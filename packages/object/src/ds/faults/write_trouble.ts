@@ -1,5 +1,7 @@
 import { isDaosError, type Uuid } from '@daos/common';
+import { errnoNameOf } from '@daos/common/internal';
 import type { TargetReport } from '@daos/pool/ds';
+import { DISK_FULL } from '@daos/pool/internal';
 
 import type { WriteFence } from '../write_fence.js';
 
@@ -10,7 +12,7 @@ export class WriteTrouble {
   private waitingSinceMs: number | undefined;
 
   failed(pool: Uuid, error: unknown): void {
-    if (isDaosError(error, 'NOSPACE', 'NVME_IO', 'IO')) this.errors.set(pool, error.der);
+    if (isDaosError(error, 'NOSPACE', 'NVME_IO', 'IO')) this.errors.set(pool, errnoNameOf(error) === 'ENOSPC' ? DISK_FULL : error.der);
   }
 
   /** The wait is that of the target, in whichever pool. */

@@ -17,3 +17,6 @@ export interface TargetReport {
   /** The name of the error with which the target's storage has failed a write. */
   readonly writeError?: string | undefined;
 }
+
+/** A `writeError`. Unlike a full tier, no change to the pool cures it. */
+export const DISK_FULL = 'NOSPACE: the disk is full';
