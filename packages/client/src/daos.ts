@@ -29,6 +29,11 @@ export async function daosInit(options: DaosInitOptions = {}): Promise<Daos> {
   return new ClientDaos(await ClientSystem.attach(name, agentDirOf(options.agentDir)));
 }
 
+/** As `daosInit`, for a holder of the agent's key: pools get `credential` instead of the agent's. */
+export async function daosInitAs(credential: Uint8Array, agentDir: string): Promise<Daos> {
+  return new ClientDaos(await ClientSystem.attach(SYSTEM_DEFAULT, agentDir, { credential }));
+}
+
 /** This process's attachment to a system. */
 class ClientDaos implements Daos {
   private closed = false;

@@ -14,5 +14,7 @@ export {
   listChanges,
   settleRewrite,
 } from './container/history.js';
+export { daosInitAs } from './daos.js';
+export { orAsLocalOwner } from './local_owner.js';
 export { withNamedOid } from './names.js';
 export { uuidOfCopy } from './pool.js';

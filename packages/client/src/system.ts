@@ -28,6 +28,7 @@ export class ClientSystem implements DcSystem {
     private readonly agent: Agent,
     private readonly attached: AttachInfo,
     readonly meter: ClientMetrics | undefined,
+    private readonly ownCredential: Uint8Array | undefined,
   ) {
     const environment = environmentOf(attached);
     this.tls = tlsFilesOf(environment);
@@ -37,13 +38,17 @@ export class ClientSystem implements DcSystem {
   }
 
   /** DER_AGENT_COMM without an agent; DER_UNREACH when the system has no engine. */
-  static async attach(name: string, agentDir: string, options: OpOptions = {}): Promise<ClientSystem> {
+  static async attach(
+    name: string,
+    agentDir: string,
+    options: OpOptions & { readonly credential?: Uint8Array } = {},
+  ): Promise<ClientSystem> {
     const agent = new Agent(agentDir);
     const info = await agent.attachInfo(name, options.signal);
     if (info.members.length === 0) {
       throw new DaosError('UNREACH', `system "${info.system}" has no joined engines; see: dmg system query`);
     }
-    return new ClientSystem(info.system, agent, info, await threadMetrics(agent, info.system, environmentOf(info)));
+    return new ClientSystem(info.system, agent, info, await threadMetrics(agent, info.system, environmentOf(info)), options.credential);
   }
 
   serverTime(): bigint {
@@ -69,7 +74,7 @@ export class ClientSystem implements DcSystem {
   }
 
   credential(): Promise<Uint8Array> {
-    return this.agent.credential();
+    return this.ownCredential ? Promise.resolve(this.ownCredential) : this.agent.credential();
   }
 
   notifyPoolConnect(pool: Uuid, handle: Uuid): Promise<void> {

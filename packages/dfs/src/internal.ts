@@ -1,5 +1,6 @@
 // For the packages of this project only: not part of the public API.
 export { xattrKey } from './entry.js';
+export { handOverFiles } from './handover.js';
 export { ClientState, clientRecordAt, dataChanges } from './history/client_state.js';
 export { checkSnapshots, diffSnapshots, type PathChange } from './history/diff.js';
 export { EpochWriter, readChangedTimes, type CommonSnapshot, type ObjectEpoch } from './history/entry_times.js';

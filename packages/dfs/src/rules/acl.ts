@@ -62,6 +62,17 @@ export function aclIds(acl: Buffer): { uids: number[]; gids: number[] } {
   return ids;
 }
 
+/** The ACL with the entry of one user or group given to another, whose own entry it replaces. */
+export function aclWithId(acl: Buffer, kind: 'USER' | 'GROUP', from: number, to: number): Buffer {
+  const entries: Buffer[] = [];
+  for (let at = HEADER_BYTES; at < acl.length; at += ENTRY_BYTES) entries.push(Buffer.from(acl.subarray(at, at + ENTRY_BYTES)));
+  const [moved, replaced] = [from, to].map((id) => entries.find((one) => one.readUInt16LE() === Tag[kind] && one.readUInt32LE(4) === id));
+  if (!moved || from === to) return acl;
+  moved.writeUInt32LE(to, 4);
+  entries.sort((a, b) => a.readUInt16LE() - b.readUInt16LE() || a.readUInt32LE(4) - b.readUInt32LE(4));
+  return Buffer.concat([acl.subarray(0, HEADER_BYTES), ...entries.filter((one) => one !== replaced)]);
+}
+
 /** The offsets of the entries that stand for the owner, group and other bits of the mode. */
 function modeEntries(acl: Buffer): (number | undefined)[] {
   const offsets = new Map<number, number>();

@@ -119,6 +119,15 @@ export class AccessKeys implements AsyncDisposable {
     return added;
   }
 
+  /** Gives the keys of one user to another, with their secrets and limits. It can be repeated after an interruption. */
+  async handOver(from: Pick<Identity, 'user' | 'uid'>, to: Identity): Promise<void> {
+    if ((await lookUpUser(to.user))?.uid === to.uid) await this.recordAccount(to);
+    for (const { id, ...record } of await this.list()) {
+      const { user, uid } = record.identity;
+      if (user === from.user && uid === from.uid) await this.table.put(nameOfKey(id), encodeAccessKey({ ...record, identity: to }));
+    }
+  }
+
   /** A host has known this user, so the recorded identity does not stand in for the account. */
   async hadAccount(identity: Identity): Promise<boolean> {
     return (await this.table.get(nameOfAccount(identity))) !== undefined;
@@ -144,8 +153,7 @@ export class AccessKeys implements AsyncDisposable {
   }
 
   private async insert({ id, ...record }: AccessKey): Promise<void> {
-    const text = JSON.stringify({ version: record.limits ? Version.LIMITED : Version.UNLIMITED, ...record });
-    await this.table.put(nameOfKey(id), text, { flags: Cond.DKEY_INSERT }).catch((error: unknown) => {
+    await this.table.put(nameOfKey(id), encodeAccessKey(record), { flags: Cond.DKEY_INSERT }).catch((error: unknown) => {
       throw isDaosError(error, 'EXIST') ? new DaosError('EXIST', `access key ${id} exists: revoke it, or choose another ID`) : error;
     });
   }
@@ -177,6 +185,10 @@ async function redundancyOf(pool: Pool): Promise<PropValues> {
   return Number(factor?.value) > 0
     ? {}
     : { rd_lvl: 'rank', rd_fac: String(Math.min(Math.max(servingRanks.length - 1, 0), REDUNDANCY_FACTOR_MAX)) };
+}
+
+function encodeAccessKey(record: Omit<AccessKey, 'id'>): string {
+  return JSON.stringify({ version: record.limits ? Version.LIMITED : Version.UNLIMITED, ...record });
 }
 
 export function decodeAccessKey(id: string, text: string): AccessKey {

@@ -1,20 +1,11 @@
 // A grant is sealed for one container, so a restored copy allows and expires nothing until its grants are issued again.
-import { randomUUID } from 'node:crypto';
-
-import type { KeyInfo } from '@daos/dfs/keyspace';
-
 import { Grants, type Grant, type Subject } from '../access/grants.js';
-import { SUPERUSER, lookUpUser, type Identity } from '../access/identity.js';
+import { lookUpUser, type Identity } from '../access/identity.js';
 import type { AccessKeys } from '../access/keys.js';
 import type { Bucket } from '../buckets/bucket.js';
-import { unchanged } from '../buckets/expirer.js';
-import { GRANTED_NAMES, decodeEnvelope, subjectOf, type GrantedName } from '../buckets/settings.js';
 import { toS3Error } from '../errors.js';
-import { encodeRecord, recordOf } from '../object_record.js';
 import type { Administration } from './administration.js';
-
-const PAGE_KEYS = 1000;
-const TITLES: Readonly<Record<GrantedName, string>> = { 's3.policy': 'policy', 's3.acl': 'ACL', 's3.lifecycle': 'lifecycle rules' };
+import { grantsIn, type StoredGrant } from './stored_grants.js';
 
 export interface Reinstated {
   readonly bucket: string;
@@ -70,42 +61,10 @@ class Reinstatement {
   async run(): Promise<void> {
     const { bucket, options } = this;
     if (options.force) this.owner = await this.findOwner();
-    for (const name of GRANTED_NAMES) {
-      const envelope = decodeEnvelope(await bucket.configuration(name));
-      if (!envelope) continue;
-      const { document, grant } = envelope;
-      const subject = subjectOf(bucket.container.uuid, name, envelope.bucket, document);
-      await this.renew({ setting: TITLES[name] }, grant, subject, (by) => bucket.configureAs(by, name, document, envelope.bucket));
-    }
-    const listing = randomUUID();
-    for (let after: string | undefined = ''; after !== undefined;) {
-      options.signal.throwIfAborted();
-      const page = await bucket.keyspace.list(SUPERUSER, { prefix: '', delimiter: '', after, limit: PAGE_KEYS, listing });
-      for (const info of page.keys) await this.renewObject(info);
-      after = page.next;
-    }
+    for await (const stored of grantsIn(bucket, this.admin.grants, options.signal)) await this.renew(stored);
   }
 
-  private async renewObject(info: KeyInfo): Promise<void> {
-    const { container, keyspace } = this.bucket;
-    const record = recordOf(info);
-    if (!record.audience || !record.grant) return;
-    const subject: Subject = [container.uuid, record.audience, info.key];
-    await this.renew({ setting: 'ACL', key: info.key }, record.grant, subject, async (by) => {
-      const grant = await this.admin.grants.issue(by, subject);
-      await keyspace.annotate(info.key, SUPERUSER, { setsTime: false }, (current) => {
-        unchanged(info)(current);
-        return encodeRecord({ ...record, grant });
-      });
-    });
-  }
-
-  private async renew(
-    item: Omit<Reinstated, 'bucket'>,
-    grant: Grant,
-    subject: Subject,
-    issue: (by: Identity) => Promise<void>,
-  ): Promise<void> {
+  private async renew({ item, grant, subject, issue }: StoredGrant): Promise<void> {
     if (!grant.isSuspended && (await this.admin.grants.isSealed(grant, subject))) return;
     const by = await this.authorOf(grant, subject);
     if (typeof by !== 'string' && !this.options.dryRun) await issue(by);

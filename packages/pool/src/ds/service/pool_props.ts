@@ -4,6 +4,7 @@ import {
   POOL_PROPERTIES,
   PoolProp,
   TierSplit,
+  principalIsValid,
   type PoolMap,
   type PropertyEntry,
   type PropertyValue,
@@ -90,8 +91,12 @@ function poolPropGet(tx: RdbTx, serviceRanks: readonly number[], number: number)
 /** Queues the change of properties. DER_INVAL for bad ones, DER_NO_PERM for those fixed at creation; `svc_list` is passed over. */
 export function poolPropsSet(tx: RdbTx, props: readonly PropertyEntry[], map: PoolMap): void {
   POOL_PROPERTIES.validate(props);
-  for (const { number } of props) {
+  for (const { number, value } of props) {
     const property = POOL_PROPERTIES.findNumber(number);
+    if (number === PoolProp.OWNER || number === PoolProp.OWNER_GROUP) {
+      if (!principalIsValid(String(value))) throw new DaosError('INVAL', `"${String(value)}" is not a principal (name@)`);
+      continue;
+    }
     if (FIXED.includes(number))
       throw new DaosError('NO_PERM', `pool property ${property?.name} cannot be changed after the pool is created`);
     if (property?.settable !== 'always' && number !== PoolProp.SVC_LIST) {

@@ -1,0 +1,76 @@
+import type { Container, DaosObject } from '@daos/client';
+import { forEachLimit } from '@daos/gurt';
+
+import { entryChange } from './entry.js';
+import { decodeImplicitMark, implicitMark } from './keyspace/annotation.js';
+import { Xattr } from './keyspace/entries.js';
+import { UploadRecords } from './keyspace/upload_records.js';
+import { S_ISGID, S_ISUID, type Inode } from './layout.js';
+import { dfsMount, readRoots } from './mount.js';
+import { Fields, isEntry, lookUp, type Entry } from './namespace/lookup.js';
+import { isInodeKey, isReference } from './namespace/shared_inodes.js';
+import { namesOf, walkTree } from './namespace/walk.js';
+import { ACCESS_ACL, DEFAULT_ACL, aclWithId, isAcl } from './rules/acl.js';
+
+const UPDATES_IN_FLIGHT = 64;
+const ACLS = [ACCESS_ACL, DEFAULT_ACL];
+
+type Owner = Pick<Inode, 'uid' | 'gid'>;
+
+export interface FileHandover {
+  readonly from: Owner;
+  readonly to: Owner;
+  /** Both group IDs stand for the same users. Otherwise the new group gets only the files in which it gains no permission. */
+  readonly isSameGroup: boolean;
+  /** Hears how many more entries were examined. It throws to cancel. */
+  readonly onProgress: (entries: number) => void;
+}
+
+/**
+ * Gives the files, ACL entries and uploads of one user ID to another. Times stay, because expiry depends on them. It can be repeated after an
+ * interruption. Nobody else may use the container.
+ */
+export async function handOverFiles(container: Container, handover: FileHandover): Promise<void> {
+  await using dfs = await dfsMount(container, { mode: 'rw' });
+  const { fs } = dfs;
+  const visit = async (entries: readonly Entry[]): Promise<void> => {
+    await forEachLimit(entries, UPDATES_IN_FLIGHT, (entry) => handOverEntry(entry, handover));
+    handover.onProgress(entries.length);
+  };
+  for await (const entries of inodesIn(fs.shared, isInodeKey)) await visit(entries);
+  const { root } = await readRoots(container, container.label ?? container.uuid);
+  await walkTree(root, { order: 'depthFirst', list: (oid) => inodesIn(fs.openDirectoryObject(oid)), visit });
+  const records = new UploadRecords(fs);
+  for (const upload of await records.uploads()) {
+    if (upload.uid === handover.from.uid) await records.putUpload({ ...upload, uid: handover.to.uid });
+  }
+}
+
+/** Without damaged entries, and without hard links, whose inodes are in the superblock's object. */
+async function* inodesIn(object: DaosObject, isInode: (name: Buffer) => boolean = () => true): AsyncGenerator<Entry[]> {
+  const fields = new Fields([...ACLS, Xattr.mark], false);
+  for await (const names of namesOf(object)) {
+    yield (await lookUp(object, names.filter(isInode), fields, {})).filter(isEntry).filter(({ inode }) => !isReference(inode));
+  }
+}
+
+async function handOverEntry({ folder, name, inode, xattrs }: Entry, { from, to, isSameGroup }: FileHandover): Promise<void> {
+  const groupMatters = ((inode.mode >> 3) & 7) !== (inode.mode & 7) || (inode.mode & S_ISGID) !== 0 || xattrs.has(ACCESS_ACL);
+  const heirOf = ({ uid, gid }: Owner): Owner => ({
+    uid: uid === from.uid ? to.uid : uid,
+    gid: gid === from.gid && (isSameGroup || (uid === from.uid && !groupMatters)) ? to.gid : gid,
+  });
+  const values = new Map<string, Buffer>();
+  for (const key of ACLS) {
+    const acl = xattrs.get(key);
+    if (!acl || !isAcl(acl)) continue;
+    const withUser = aclWithId(acl, 'USER', from.uid, to.uid);
+    values.set(key, isSameGroup ? aclWithId(withUser, 'GROUP', from.gid, to.gid) : withUser);
+  }
+  const creator = decodeImplicitMark(xattrs.get(Xattr.mark))?.owner;
+  if (creator) values.set(Xattr.mark, implicitMark(heirOf(creator)));
+  const changed = [...values].filter(([key, value]) => !xattrs.get(key)?.equals(value));
+  const { uid, gid } = heirOf(inode);
+  if (uid === inode.uid && gid === inode.gid && changed.length === 0) return;
+  await entryChange(undefined, folder, name, { uid, gid, mode: uid === inode.uid ? inode.mode : inode.mode & ~S_ISUID }, changed);
+}
