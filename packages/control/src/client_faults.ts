@@ -120,7 +120,7 @@ export function faultUnreadableCertificate(path: string, cause?: unknown): Fault
       domain: 'security',
       code: 902,
       description: `unable to read ${path}`,
-      resolution: `change the permissions of ${path} so that this user can read it`,
+      resolution: `run this command as the owner of ${path}, or as root; whoever can read a key has all its rights`,
     },
     { cause },
   );

@@ -9,8 +9,17 @@ export function principal(name: string): string {
 
 /** Who runs this program, as owner and owner group of what it creates. */
 export function currentOwner(): { user: string; group: string } {
-  const { username, gid } = userInfo();
+  const { username, gid } = currentUser();
   return { user: principal(username), group: principal(groupName(gid)) };
+}
+
+/** The agent calls a user without an account by the number. */
+function currentUser(): { username: string; gid: number } {
+  try {
+    return userInfo();
+  } catch {
+    return { username: String(process.geteuid?.()), gid: process.getegid?.() ?? 0 };
+  }
 }
 
 function groupName(gid: number): string {
