@@ -26,7 +26,7 @@ export async function prepareMountPoint(path: string, source: string): Promise<s
   const isRoot = process.getuid?.() === 0;
   const [command, ...args] = isRoot ? (['umount', '-c', '-l'] as const) : (['fusermount3', '-u', '-z'] as const);
   for (const mount of mountsAt(directory).reverse()) {
-    const isStale = mount.type.startsWith('fuse') && (await isDisconnected(directory));
+    const isStale = mount.type.startsWith('fuse') && (await statfsErrno(directory)) === constants.errno.ENOTCONN;
     if (!isStale && !mount.type.endsWith('.daos')) break;
     const isOwn = mount.type === DFUSE_TYPE && mount.source === source && mount.options.includes(`user_id=${process.getuid?.()}`);
     if (!isStale) throw new Error(`${directory} is in use: ${mount.source} is mounted there; unmount it, or choose another directory`);
@@ -58,10 +58,10 @@ function canonical(path: string): string {
   }
 }
 
-/** Asked by a child process, because a paused FUSE server would block this one for ever. */
-function isDisconnected(directory: string): Promise<boolean> {
+/** 0 if statfs(2) succeeds, and undefined without a reply. Asked by a child process, because a paused FUSE server would block this one for ever. */
+export function statfsErrno(directory: string): Promise<number | undefined> {
   return run(process.execPath, ['-e', STATFS_PROGRAM, directory], { timeout: COMMAND_TIMEOUT_MS, killSignal: 'SIGKILL' }).then(
-    () => false,
-    (error: { code?: unknown }) => error.code === constants.errno.ENOTCONN,
+    () => 0,
+    ({ code }: { code?: unknown }) => (typeof code === 'number' ? code : undefined),
   );
 }

@@ -1,10 +1,15 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { closeSync, fstatSync, openSync, readFileSync, readSync, readdirSync } from 'node:fs';
+import type { Duplex } from 'node:stream';
 
 import { pollUntil } from '@daos/gurt';
+import { HEARTBEAT_VARIABLE } from '@daos/gurt/internal';
+
+import { Heartbeat, mainThreadOf } from './clients/heartbeat.js';
 
 const READY_TIMEOUT_MS = 180_000;
 const STOP_TIMEOUT_MS = 30_000;
+const HEARTBEAT_FD = 3;
 const POLL_MS = 20;
 const TAIL_BYTES = 16 * 1024;
 
@@ -15,7 +20,10 @@ export class ManagedProcess {
   readonly exited: Promise<{ code: number | null; signal: NodeJS.Signals | null }>;
   /** The start of its standard output, with `readsOutput`. */
   output = '';
+  /** With `hasHeartbeat`. */
+  readonly heartbeat: Heartbeat | undefined;
   private running = true;
+  private isTerminated = false;
 
   private constructor(
     readonly name: string,
@@ -25,10 +33,13 @@ export class ManagedProcess {
     child.on('error', () => undefined);
     if (child.pid === undefined) throw new Error(`${name} could not be started`);
     this.pid = child.pid;
+    const channel = child.stdio[HEARTBEAT_FD] as Duplex | undefined;
+    this.heartbeat = channel ? new Heartbeat(channel, () => mainThreadOf(this.pid)) : undefined;
     child.stdout?.on('data', (chunk: Buffer) => (this.output = (this.output + chunk.toString()).slice(0, TAIL_BYTES)));
     this.exited = new Promise((resolve) => {
       child.once('exit', (code, signal) => {
         this.running = false;
+        channel?.destroy();
         resolve({ code, signal });
       });
     });
@@ -41,14 +52,19 @@ export class ManagedProcess {
   static start(
     name: string,
     [command, ...args]: readonly [string, ...string[]],
-    options: { cwd: string; logFile: string; env?: NodeJS.ProcessEnv; readsOutput?: boolean },
+    options: { cwd: string; logFile: string; env?: NodeJS.ProcessEnv; readsOutput?: boolean; hasHeartbeat?: boolean },
   ): ManagedProcess {
     const log = openSync(options.logFile, 'a');
     try {
       const child = spawn(command, args, {
         cwd: options.cwd,
-        env: { ...process.env, DAOS_PARENT_WATCH: '1', ...options.env },
-        stdio: ['pipe', options.readsOutput ? 'pipe' : log, log],
+        env: {
+          ...process.env,
+          DAOS_PARENT_WATCH: '1',
+          ...(options.hasHeartbeat && { [HEARTBEAT_VARIABLE]: String(HEARTBEAT_FD) }),
+          ...options.env,
+        },
+        stdio: ['pipe', options.readsOutput ? 'pipe' : log, log, options.hasHeartbeat ? 'pipe' : 'ignore'],
         detached: true,
       });
       child.stdin?.on('error', () => undefined);
@@ -81,10 +97,18 @@ export class ManagedProcess {
     if (this.running) this.child.kill(signal);
   }
 
+  /** Asks it to end, also if it is stopped. */
+  terminate(): void {
+    // At a second signal, a mount discards its buffered writes.
+    if (!this.isTerminated) this.kill('SIGTERM');
+    this.isTerminated = true;
+    this.kill('SIGCONT');
+  }
+
   /** SIGTERM, then SIGKILL when the process has not ended after `timeoutMs`. True when it ended by itself with 0. */
   async stop(timeoutMs = STOP_TIMEOUT_MS): Promise<boolean> {
     if (!this.running) return false;
-    this.kill('SIGTERM');
+    this.terminate();
     const timer = setTimeout(() => this.kill('SIGKILL'), timeoutMs);
     const { code } = await this.exited;
     clearTimeout(timer);

@@ -8,6 +8,7 @@ import { daosInit, type Daos, type Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
 import { Reloading, errorMessage, getLogger, optimizeSooner, readPem, steadyOutput } from '@daos/gurt';
+import { answerHeartbeats } from '@daos/gurt/internal';
 import { Gateway, type GatewayOptions } from '@daos/s3';
 
 import { gatewayProgram, type Address, type GatewayFlags } from './program.js';
@@ -111,6 +112,7 @@ function urlOf(scheme: string, { host }: Address, port: number): string {
 }
 
 steadyOutput();
+answerHeartbeats();
 run(gatewayProgram().parse().opts<GatewayFlags>()).then(
   () => process.exit(0),
   (error: unknown) => {

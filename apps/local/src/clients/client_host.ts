@@ -24,5 +24,5 @@ export function spawnOn(
 ): ManagedProcess {
   const { dir, logDir, runDir } = host.folder;
   const options = { cwd: dir, logFile: join(logDir, `${name}.out`), env: { ...env, DAOS_AGENT_DRPC_DIR: runDir }, readsOutput };
-  return ManagedProcess.start(name, host.program(app, name, ...args), options);
+  return ManagedProcess.start(name, host.program(app, name, ...args), { ...options, hasHeartbeat: true });
 }
