@@ -19,11 +19,11 @@ const CONNECT_GRACE_MS = 1_000;
 const log = getLogger('client');
 
 /** Opens the way into a system; tests put a fake here. */
-export type DaosOpener = (system: string | undefined) => Promise<Daos>;
+export type DaosOpener = (system: string | undefined, agentDir?: string) => Promise<Daos>;
 
-let opener: DaosOpener = async (system) => {
+let opener: DaosOpener = async (system, agentDir) => {
   const { daosInit } = await import('@daos/client');
-  return daosInit(system === undefined ? {} : { system });
+  return daosInit({ ...(system !== undefined && { system }), ...(agentDir !== undefined && { agentDir }) });
 };
 
 /** Replaces the client library for sessions opened from now on. */
@@ -31,11 +31,16 @@ export function useDaos(replacement: DaosOpener): void {
   opener = replacement;
 }
 
+/** A context whose sessions reach the system of the agent in that directory; undefined: of the usual agent. */
+export function viaAgent(context: VerbContext, agentDir: string | undefined): VerbContext {
+  return { ...context, options: { ...context.options, agentDir } };
+}
+
 /** Runs `work` with a client; closes it afterwards. */
 export async function withDaos<T>(context: VerbContext, work: (daos: Daos) => Promise<T>): Promise<T> {
-  const { sysName, debug } = context.options;
+  const { sysName, debug, agentDir } = context.options;
   if (debug === true && !process.env['D_LOG_MASK']) configureLogging({ mask: 'DEBUG' });
-  const daos = await opener(typeof sysName === 'string' ? sysName : undefined).catch((error: unknown) => {
+  const daos = await opener(typeof sysName === 'string' ? sysName : undefined, agentDir as string | undefined).catch((error: unknown) => {
     throw new ContextError('failed to initialize DAOS API', asInitFailure(error));
   });
   try {

@@ -2,7 +2,7 @@
 // and on its base, because a backup cannot know whether its archive has arrived.
 import type { Container, Snapshot } from '@daos/client';
 import { changeHold } from '@daos/client/internal';
-import type { Epoch } from '@daos/common';
+import { uuidGenerate, type Epoch } from '@daos/common';
 import { describeError } from '@daos/control';
 
 import { dropSnapshot } from './import/rewrite.js';
@@ -27,6 +27,25 @@ export async function moveHold(container: Container, name: string, bases: readon
   for (const snapshot of others) {
     const isOfChain = isRestored(snapshot) ? release.includes(snapshot.epoch) : BACKUP_NAME.exec(snapshot.name ?? '')?.[1] === name;
     if (isOfChain && !snapshot.holds?.some((other) => other !== name)) await dropSnapshot(container, snapshot.epoch, notice);
+  }
+}
+
+/** Keeps snapshots from their schedule while `work` reads them. */
+export async function whileHeld<T>(
+  container: Container,
+  epochs: readonly Epoch[],
+  notice: (text: string) => void,
+  work: () => Promise<T>,
+): Promise<T> {
+  if (epochs.length === 0) return work();
+  const name = `clone-${uuidGenerate().slice(0, 8)}`;
+  await changeHold(container, { name, add: epochs, release: [] }).catch(explain);
+  try {
+    return await work();
+  } finally {
+    await changeHold(container, { name, add: [], release: epochs }).catch((error: unknown) =>
+      notice(`the hold ${name} is left over (${describeError(error)}); remove it with: daos container release-snap`),
+    );
   }
 }
 

@@ -1,6 +1,6 @@
 import type { Container, PropValues, Snapshot } from '@daos/client';
 import { listChanges } from '@daos/client/internal';
-import { CONTAINER_PROPERTIES, DaosError, isDaosError, type Epoch } from '@daos/common';
+import { CONTAINER_PROPERTIES, DaosError, isDaosError, type Epoch, type ObjectId } from '@daos/common';
 import { isExtraProperty } from '@daos/common/internal';
 import { dfsReadTimes } from '@daos/dfs';
 import { ClientState, TreeView, checkSnapshots } from '@daos/dfs/internal';
@@ -9,7 +9,7 @@ import { ORIGINAL_QUOTAS } from '../import/quotas.js';
 import { lacksOrphans, snapshotId } from '../lineage.js';
 import { explain } from '../refusal.js';
 import { superblockOf, type ChainLink, type Lineage, type RecordSink, type Totals } from '../records.js';
-import { exportChanges, timesSinkOf } from './export_changes.js';
+import { exportChanges, timesSinkOf, type ChangeOptions } from './export_changes.js';
 import { ObjectExporter } from './export_objects.js';
 
 /** The label is stored separately, the ACL needs its own permission, and the others describe the pool that holds the container. */
@@ -26,6 +26,12 @@ export interface ExportOptions {
   readonly notice: (text: string) => void;
   /** Updated as the export proceeds. */
   readonly totals: Totals;
+}
+
+interface HistoryOptions extends Pick<ExportOptions, 'signal' | 'notice' | 'totals'> {
+  readonly snapshot: Epoch;
+  readonly earlier: readonly Snapshot[];
+  readonly reached: (snapshot: Snapshot) => Promise<void>;
 }
 
 /** Passes a container to a sink: its current properties and attributes, and its objects as of the snapshot. */
@@ -51,6 +57,26 @@ export async function exportContainer(container: Container, sink: RecordSink, op
   await sink({ kind: 'end', objects: totals.objects, bytes: totals.bytes });
 }
 
+/** As `exportContainer`, by way of earlier snapshots, the oldest first. `reached` is called when the records so far amount to one of them. */
+export async function exportHistory(
+  container: Container,
+  sink: RecordSink,
+  { earlier, reached, ...options }: HistoryOptions,
+): Promise<void> {
+  const epochs = [...earlier.map(({ epoch }) => epoch), options.snapshot];
+  let superblock: ObjectId | undefined;
+  const untilEnd: RecordSink = async (record) => {
+    if (record.kind === 'container') superblock = superblockOf(record.props);
+    if (record.kind !== 'end') await sink(record);
+  };
+  await exportContainer(container, untilEnd, { ...options, snapshot: epochs[0] });
+  for (const [i, base] of earlier.entries()) {
+    await reached(base);
+    await exportIncrement(container, sink, { ...options, superblock, from: base.epoch, to: epochs[i + 1] ?? options.snapshot });
+  }
+  await sink({ kind: 'end', objects: options.totals.objects, bytes: options.totals.bytes });
+}
+
 async function lineageOf(
   container: Container,
   clients: ClientState | undefined,
@@ -73,15 +99,21 @@ async function exportObjects(
   { snapshot, chain, signal, totals }: ExportOptions & { readonly snapshot: Epoch },
 ): Promise<void> {
   const [since, superblock] = [chain?.since, clients?.superblock];
-  if (since === undefined) {
-    const at = container.txOpenSnap(snapshot);
-    await new ObjectExporter(container, at, sink, totals, signal, clients).objects(container.objects({ signal, tx: at }));
-    if (superblock) await dfsReadTimes(superblock, { container, snapshot: at, signal, ...timesSinkOf(sink) });
-  } else {
-    const changed = await listChanges(container, since, snapshot, signal);
-    await exportChanges(container, sink, { changed, from: since, to: snapshot, superblock, signal, totals });
-  }
-  await checkSnapshots(container, [since ?? snapshot, snapshot], signal).catch(explain);
+  if (since !== undefined) return exportIncrement(container, sink, { from: since, to: snapshot, superblock, signal, totals });
+  const at = container.txOpenSnap(snapshot);
+  await new ObjectExporter(container, at, sink, totals, signal, clients).objects(container.objects({ signal, tx: at }));
+  if (superblock) await dfsReadTimes(superblock, { container, snapshot: at, signal, ...timesSinkOf(sink) });
+  await checkSnapshots(container, [snapshot], signal).catch(explain);
+}
+
+async function exportIncrement(
+  container: Container,
+  sink: RecordSink,
+  options: Omit<ChangeOptions, 'changed'> & { readonly from: Epoch },
+): Promise<void> {
+  const { from, to, signal } = options;
+  await exportChanges(container, sink, { ...options, changed: await listChanges(container, from, to, signal) });
+  await checkSnapshots(container, [from, to], signal).catch(explain);
 }
 
 async function readProps(container: Container, { signal, notice }: ExportOptions): Promise<PropValues> {

@@ -1,4 +1,4 @@
-import type { Pool } from '@daos/client';
+import type { Pool, Snapshot } from '@daos/client';
 import { DaosError, objectIdType, type ObjectId } from '@daos/common';
 import { OTYPE_DIRECTORY, XATTR_PREFIX, clientRecordAt } from '@daos/dfs/internal';
 import { assert } from '@daos/gurt';
@@ -17,11 +17,14 @@ export interface Imported extends Destination {
   readonly end: EndRecord;
 }
 
-/** Applies the records that `produce` passes to its sink, all or none: to a new container, or as an increment to a restored one. */
+/**
+ * Applies the records that `produce` passes to its sink, all or none: to a new container, or as an increment to a restored one. For
+ * `reached`, see `exportHistory`.
+ */
 export async function importContainer(
   pool: Pool,
   options: ImportOptions,
-  produce: (sink: RecordSink, signal: AbortSignal) => Promise<unknown>,
+  produce: (sink: RecordSink, signal: AbortSignal, reached: (snapshot: Snapshot) => Promise<void>) => Promise<unknown>,
 ): Promise<Imported> {
   const scope = new FailureScope(options.signal);
   const state: { importer?: Importer; superblock?: ObjectId | undefined; end?: EndRecord; hasS3Grants?: boolean } = {};
@@ -36,8 +39,12 @@ export async function importContainer(
     if (record.kind === 'end') state.end = record;
     else if (!isOmitted(record, state.superblock, options)) await state.importer.apply(record);
   };
+  const reached = (snapshot: Snapshot): Promise<void> => {
+    assert(state.importer instanceof NewContainer, 'only a new container gets a history');
+    return state.importer.copySnapshot(snapshot);
+  };
   try {
-    await scope.run(() => produce(sink, scope.signal));
+    await scope.run(() => produce(sink, scope.signal, reached));
     assert(state.importer && state.end, 'all records were applied');
     const destination = await state.importer.publish();
     if (state.hasS3Grants && destination.label !== undefined) {

@@ -29,7 +29,7 @@ import {
   xattrKey,
 } from '@daos/dfs/internal';
 
-import { superblockOf, type ObjectRecord, type Progress, type ValueRecord } from '../records.js';
+import { superblockOf, type ObjectRecord, type Progress, type PunchRecord, type ValueRecord } from '../records.js';
 import type { Translation } from './importer.js';
 
 const AKEY_ANNOTATION = xattrKey(Xattr.annotation);
@@ -44,7 +44,8 @@ export interface Uncarried {
 
 interface Source {
   readonly container: Container;
-  readonly snapshot: Epoch;
+  /** All that are copied. An object has the same new ID in each. */
+  readonly snapshots: readonly Epoch[];
   readonly signal: AbortSignal;
   readonly progress: Progress;
 }
@@ -70,26 +71,30 @@ export class MoreRedundancy implements Translation {
 
   /** Chooses all new IDs, and keeps them in memory. */
   static async plan(source: Source, copy: Container, uncarried: Uncarried): Promise<Translation> {
-    const { container, snapshot } = source;
+    const { container, snapshots } = source;
     const plan = new MoreRedundancy(source, copy, (await copy.query()).redundancyFactor, uncarried);
     const props = Object.fromEntries((await container.getProps(['layout_type', 'root_oids'])).map(({ name, value }) => [name, value]));
     const [superblock, roots] = [superblockOf(props), props['root_oids']];
-    await plan.addNamed(container.txOpenSnap(snapshot));
-    if (superblock) await plan.addFiles(superblock);
+    for (const snapshot of snapshots) {
+      await plan.addNamed(container.txOpenSnap(snapshot));
+      if (superblock) await plan.addFiles(superblock, snapshot);
+    }
     if (typeof roots === 'object') plan.props = { root_oids: roots.map((text) => objectIdToString(plan.newId(objectIdParse(text)))) };
     return plan;
   }
 
   apply(record: ObjectRecord): ObjectRecord | undefined {
-    if (record.kind === 'epochs') return { ...record, objects: record.objects.map(({ oid, epoch }) => ({ oid: this.newId(oid), epoch })) };
-    if (record.kind !== 'times') return record.kind === 'punch' ? record : this.value(record);
+    if (record.kind === 'epochs') {
+      const objects = record.objects.filter(({ oid }) => this.isCarried(oid));
+      return { ...record, objects: objects.map(({ oid, epoch }) => ({ oid: this.newId(oid), epoch })) };
+    }
+    if (record.kind !== 'times') return record.kind === 'punch' ? this.punch(record) : this.value(record);
     const { directory } = record;
-    const entries = record.entries.map((entry) => ({
-      ...entry,
-      oid: this.newId(entry.oid),
-      name: this.newKey(directory, entry.name) ?? entry.name,
-    }));
-    return { ...record, directory: this.newId(directory), entries };
+    const entries = record.entries.flatMap((entry) => {
+      const name = this.newKey(directory, entry.name);
+      return name ? { ...entry, oid: this.newId(entry.oid), name } : [];
+    });
+    return this.isCarried(directory) && entries.length > 0 ? { ...record, directory: this.newId(directory), entries } : undefined;
   }
 
   private async addNamed(tx: Tx): Promise<void> {
@@ -102,8 +107,8 @@ export class MoreRedundancy implements Translation {
     }
   }
 
-  private async addFiles(superblock: ObjectId): Promise<void> {
-    const { container, snapshot, signal, progress } = this.source;
+  private async addFiles(superblock: ObjectId, snapshot: Epoch): Promise<void> {
+    const { container, signal, progress } = this.source;
     await using mount = await dfsMount(container, { snapshot });
     const { hints } = mount.fs.superblock;
     this.superblock = superblock;
@@ -123,10 +128,20 @@ export class MoreRedundancy implements Translation {
   }
 
   private assign(old: ObjectId, user: ObjectId, hints: number): ObjectId {
+    const known = this.ids.get(objectIdToString(old));
+    if (known) return known;
     const classId = objectIdClassId(old);
     const oid = this.copy.generateOid(user, objectIdType(old), this.suffices(classId) ? { class: classId } : { hints });
     this.ids.set(objectIdToString(old), oid);
     return oid;
+  }
+
+  private punch(record: PunchRecord): PunchRecord | undefined {
+    if (!this.isCarried(record.oid)) return undefined;
+    const oid = this.newId(record.oid);
+    if (!record.dkey) return { ...record, oid };
+    const dkey = this.newKey(record.oid, record.dkey);
+    return dkey && { ...record, oid, dkey };
   }
 
   private value(record: ValueRecord): ValueRecord | undefined {
@@ -167,6 +182,10 @@ export class MoreRedundancy implements Translation {
 
   private newId(old: ObjectId): ObjectId {
     return this.ids.get(objectIdToString(old)) ?? old;
+  }
+
+  private isCarried(old: ObjectId): boolean {
+    return this.ids.has(objectIdToString(old)) || this.suffices(objectIdClassId(old));
   }
 
   private suffices(classId: number): boolean {

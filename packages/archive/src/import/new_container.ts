@@ -1,13 +1,14 @@
-import type { Container, Pool, PropValues } from '@daos/client';
+import type { Container, Pool, PropValues, Snapshot } from '@daos/client';
 import { uuidOfCopy } from '@daos/client/internal';
 import { CONTAINER_PROPERTIES, DaosError, isDaosError, uuidGenerate, type Epoch, type Uuid } from '@daos/common';
 import { ContextError, describeError } from '@daos/control';
+import type { CommonSnapshot } from '@daos/dfs/internal';
 import { assert } from '@daos/gurt';
 import { KEYS_CONTAINER } from '@daos/s3/keys';
 
 import type { FailureScope } from '../failure_scope.js';
 import { holdRestored } from '../holds.js';
-import { resultName } from '../lineage.js';
+import { isRestored, resultName } from '../lineage.js';
 import { superblockOf, type AttributeRecord, type ContainerRecord, type ObjectRecord } from '../records.js';
 import { advanceAllocator } from './allocator.js';
 import type { Destination, ImportOptions, Importer, Translation } from './importer.js';
@@ -30,6 +31,8 @@ interface Draft {
   readonly translation: Translation | undefined;
   readonly label: string | undefined;
   readonly props: PropValues;
+  /** The last snapshot that was copied. The writer gets the changes since then. */
+  readonly common?: CommonSnapshot;
 }
 
 /**
@@ -61,11 +64,25 @@ export class NewContainer implements Importer {
     if (translated) await writer.add(translated);
   }
 
+  /** For when the container equals that snapshot of the original. */
+  async copySnapshot(snapshot: Snapshot): Promise<void> {
+    assert(this.draft, 'the import has begun');
+    const { container, translation } = this.draft;
+    await finishWriting(this.draft);
+    // Under its own name it would pass for a base of increments, whose object IDs no longer apply.
+    const name = translation && isRestored(snapshot) ? `copy.${snapshot.name}` : snapshot.name;
+    const base = await container.createSnapshot({ name });
+    this.draft = { ...this.draft, writer: new ObjectWriter(container, this.scope), common: { since: snapshot.epoch, base } };
+    // With its hold, a series of backups would go on with increments that fit none of its archives.
+    if (snapshot.holds)
+      this.options.notice(`holds of snapshot ${name ?? `0x${base.toString(16)}`} not copied: ${snapshot.holds.join(', ')}`);
+  }
+
   async publish(): Promise<Destination> {
     assert(this.draft, 'the import has begun');
-    const { container, writer, label, props } = this.draft;
+    const { container, label, props } = this.draft;
     const { original } = this;
-    await writer.finish();
+    await finishWriting(this.draft);
     const snapshot = original.chain?.isKept ? await this.takeBase(container) : undefined;
     const superblock = superblockOf(props);
     if (superblock && snapshot === undefined && !original.chain?.lineage) await freeOrphans(container, superblock, this.scope);
@@ -121,6 +138,10 @@ export class NewContainer implements Importer {
     await holdRestored(container, original, { result: name }, this.options.notice);
     return name;
   }
+}
+
+function finishWriting({ writer, props, common }: Draft): Promise<void> {
+  return writer.finish(common && superblockOf(props), common);
 }
 
 /** Defaults are left out, because the library warns about some properties whenever they are given. */

@@ -2,8 +2,9 @@ import { existsSync } from 'node:fs';
 
 import {
   MoreRedundancy,
-  exportContainer,
+  exportHistory,
   importContainer,
+  whileHeld,
   type ImportOptions,
   type Imported,
   type Progress,
@@ -15,7 +16,7 @@ import { isLabel, isLabelOrUuid } from '@daos/control';
 import { UsageError, type VerbContext, type VerbResult } from '@daos/control/cli';
 
 import { isDaosUri, parseDaosUri, type DaosUri } from '../../daos_uri.js';
-import { containerTarget, withPool, type ContainerTarget } from '../../session.js';
+import { containerTarget, viaAgent, withPool, type ContainerTarget } from '../../session.js';
 import { withStatusLine } from '../../status_line.js';
 import { atSnapshot } from '../at_snapshot.js';
 import { propertyNotices } from '../property_names.js';
@@ -26,30 +27,45 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const source = sourceOf(context, String(context.options.src));
   const destination = destinationOf(String(context.options.dst));
   const props = (context.options.properties ?? {}) as Readonly<Record<string, string>>;
+  const {
+    withSnapshots,
+    srcAgent,
+    keepOwner = false,
+  } = context.options as { withSnapshots?: boolean; srcAgent?: string; keepOwner?: boolean };
+  if (srcAgent === '') throw new UsageError("--src-agent is empty: name the directory of the agent's socket");
   for (const notice of propertyNotices(props)) context.io.notice(notice);
   const progress: Progress = { objects: 0, bytes: 0 };
   const uncarried: Uncarried = { objects: new Set(), classes: new Set() };
   const clone = (inner: VerbContext): Promise<Imported> =>
-    atSnapshot(inner, source, async (container, snapshot) => {
-      const { signal } = inner;
-      const notice = (text: string): void => inner.io.notice(text);
-      const options: ImportOptions = {
-        label: () => (destination.container === '' ? undefined : destination.container),
-        props,
-        keepsOwner: false,
-        signal,
-        notice,
-        ...((await raisesRedundancy(container, props)) && {
-          translation: (copy) => MoreRedundancy.plan({ container, snapshot, signal, progress }, copy, uncarried),
-        }),
-      };
-      await noticeOtherSnapshots(inner, container, source.name);
-      return withPool(inner, destination.pool, { mode: 'rw' }, (pool) =>
-        importContainer(pool, options, (sink, stop) =>
-          exportContainer(container, sink, { snapshot, signal: stop, totals: progress, notice }),
-        ),
-      );
-    });
+    atSnapshot(
+      viaAgent(inner, srcAgent),
+      source,
+      async (container, snapshot) => {
+        const { signal } = inner;
+        const notice = (text: string): void => inner.io.notice(text);
+        const earlier = withSnapshots ? (await container.snapshots({ signal })).filter(({ epoch }) => epoch < snapshot) : [];
+        const snapshots = [...earlier.map(({ epoch }) => epoch), snapshot];
+        const options: ImportOptions = {
+          label: () => (destination.container === '' ? undefined : destination.container),
+          props,
+          keepsOwner: keepOwner,
+          signal,
+          notice,
+          ...((await raisesRedundancy(container, props)) && {
+            translation: (made) => MoreRedundancy.plan({ container, snapshots, signal, progress }, made, uncarried),
+          }),
+        };
+        if (!withSnapshots) await noticeOtherSnapshots(inner, container, source.name);
+        const copy = (): Promise<Imported> =>
+          withPool(inner, destination.pool, { mode: 'rw' }, (pool) =>
+            importContainer(pool, options, (sink, stop, reached) =>
+              exportHistory(container, sink, { snapshot, earlier, reached, signal: stop, totals: progress, notice }),
+            ),
+          );
+        return whileHeld(container, snapshots.slice(0, -1), notice, copy);
+      },
+      withSnapshots ? 'rw' : 'ro',
+    );
   const { uuid, label } = await withStatusLine(
     context,
     (seconds) => `Cloning: ${totalsText(progress, seconds)}${searchText(progress)}`,
