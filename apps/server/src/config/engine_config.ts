@@ -105,7 +105,7 @@ export function completeEngine(file: ServerFile, section: EngineSection, index: 
     logMask: section.log_mask,
     modules: section.modules,
     autoFaulty: section.bdev_auto_faulty,
-    env: section.env_vars,
+    env: [...(file.mirror_services ? ['DAOS_MIRROR_SERVICES=1'] : []), ...section.env_vars],
     envPassThrough: section.env_pass_through,
     scm,
     data: data?.storageClass === 'kdev' ? { ...data, otherDevices } : data,

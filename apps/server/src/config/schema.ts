@@ -125,6 +125,7 @@ export const serverSchema = z.strictObject({
       allow_spdk_conf_override: z.boolean().optional(),
     })
     .optional(),
+  mirror_services: z.boolean().default(false),
   single_file_system: z.boolean().default(false),
   disable_engine_auto_restart: z.boolean().default(false),
   engine_auto_restart_min_delay: whole.min(0).default(0),

@@ -130,7 +130,7 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
   if (file.transport_config.secure_fabric && file.transport_config.allow_insecure) {
     throw faultInsufficient('secure_fabric needs certificates, and allow_insecure turns them off');
   }
-  checkReplicaCount(replicas, notices);
+  if (!(file.mirror_services && replicas.length === 2)) checkReplicaCount(replicas, notices);
   const [provider] = [file.provider, ...file.engines.map((engine) => engine.provider)].filter(Boolean);
   if (provider === undefined) throw faultNoProvider();
   if (file.telemetry_port < 0 || file.telemetry_port > PORT_MAX) throw faultBadTelemetryPort();

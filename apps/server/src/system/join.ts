@@ -24,6 +24,8 @@ import { SystemOp, type SystemChange, type SystemState } from './system_state.js
 export const ATTR_PROVIDERS = 'mgmt.fabric_providers';
 
 const ADDRESS_RE = /^[^:]+:\d+$/;
+/** A fault domain that is one disk identifies its engine at any address and port. */
+const DISK_DOMAIN_RE = /\/disk=[^/]+$/;
 
 export interface JoinPlan {
   readonly change: SystemChange;
@@ -74,6 +76,7 @@ export function findTwin(state: SystemState, request: JoinReq, address: string):
   const others = state.members.filter(
     ({ faultDomain, uuid }) => faultDomain === request.srvFaultDomain && uuid !== request.uuid.toLowerCase(),
   );
+  if (DISK_DOMAIN_RE.test(request.srvFaultDomain) && request.replace && others.length === 1) return others[0];
   const atAddress = others.find((member) => member.address === address && member.fabricUri === request.uri);
   // Several hosts can share a fault domain such as /rack1; one that ends in the host's name identifies the host at any IP address.
   if (atAddress || request.srvFaultDomain.split(/[/=]/).at(-1) !== request.hostName) return atAddress;

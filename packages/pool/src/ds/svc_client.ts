@@ -17,7 +17,7 @@ import {
 } from '../rpc.js';
 import { PoolQueryBit, type PoolContainer, type PoolQueryResult, type PoolTargetInfo, type PropEntry } from '../types.js';
 import type { PoolAcl, PoolEvictParams, PoolSvcCreateParams, PoolSvcTarget, PoolTgtCreateParams } from './api.js';
-import { planReplicas, replicaCountOf } from './replicas/replica_plan.js';
+import { mirrorsServices, planReplicas, replicaCountOf } from './replicas/replica_plan.js';
 import { replicasCreate, replicasDestroy } from './replicas/remote.js';
 import { svcCall } from './svc_call.js';
 import { POOL_SYSTEM } from './system.js';
@@ -87,6 +87,7 @@ function chooseReplicas(
     replicas: [],
     self: undefined,
     count: replicaCountOf(factor),
+    mirrors: mirrorsServices(),
     isAlive: (rank) => xs.group.has(rank),
     seed: Number.parseInt(poolUuid.slice(0, 8), 16),
   });

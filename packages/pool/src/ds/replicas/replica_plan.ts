@@ -6,6 +6,11 @@ export function replicaCountOf(redundancyFactor: number): number {
   return 2 * redundancyFactor + 1;
 }
 
+/** `mirror_services` of the server. */
+export function mirrorsServices(): boolean {
+  return process.env['DAOS_MIRROR_SERVICES'] === '1';
+}
+
 export interface ReplicaState {
   readonly map: PoolMap;
   /** Ranks that hold replicas now. */
@@ -16,6 +21,8 @@ export interface ReplicaState {
   readonly self: number | undefined;
   /** As the redundancy factor asks for. */
   readonly count: number;
+  /** Two ranks both get a replica: the service needs both, but can be restored from either. */
+  readonly mirrors?: boolean;
   readonly isAlive: (rank: number) => boolean;
   /** Where to begin among equals, so that not all pools are led by the same ranks. */
   readonly seed: number;
@@ -40,7 +47,7 @@ export function planReplicas(state: ReplicaState): ReplicaPlan {
   const members = map.ranks().filter((rank) => map.rankDomain(rank)?.status === ComponentStatus.UPIN && !retired.includes(rank));
   const layout = new ReplicaLayout(state, members.filter(isAlive));
   const possible = Math.min(count, members.length);
-  const wanted = possible % 2 === 0 ? Math.max(0, possible - 1) : possible;
+  const wanted = possible % 2 === 0 && !(state.mirrors && possible === 2) ? Math.max(0, possible - 1) : possible;
   while (layout.chosen.size > count && layout.dropOne());
   while (layout.chosen.size < wanted && layout.addOne());
   while (layout.balanceOne());

@@ -7,7 +7,7 @@ import { poolRetiredRanks } from '../membership/retirement.js';
 import { poolGetProps } from '../ops/props.js';
 import type { PoolService } from '../service/pool_service.js';
 import { idleReplicas } from './idle_replicas.js';
-import { planReplicas, replicaCountOf } from './replica_plan.js';
+import { mirrorsServices, planReplicas, replicaCountOf } from './replica_plan.js';
 
 const PAUSE_MS = 3000;
 const BACKOFF = { zeros: 0, firstMs: 2000, factor: 2, maxMs: 8000 };
@@ -123,6 +123,7 @@ export class ReplicaUpkeep {
       retired,
       self: service.host.rank,
       count: replicaCountOf(Number(prop?.value)),
+      mirrors: mirrorsServices(),
       isAlive: (rank) => service.host.isMember(rank),
       seed: Number.parseInt(service.uuid.slice(0, 8), 16),
     });
