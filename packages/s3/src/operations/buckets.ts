@@ -5,6 +5,7 @@ import { forEachLimit } from '@daos/gurt';
 import { Access } from '../access/access.js';
 import { isLimited, limitsAllow } from '../access/key_limits.js';
 import { readDocument } from '../body/payload.js';
+import { bucketFormat } from '../buckets/bucket_format.js';
 import { checkBucketName } from '../buckets/buckets.js';
 import { S3Error, notImplemented, toS3Error } from '../errors.js';
 import { parseXml } from '../http/xml.js';
@@ -132,7 +133,7 @@ async function createContainer(call: Call): Promise<boolean> {
     throw policy.denial(identity, 'c');
   const { pool } = buckets;
   const { user, groups, uid, gid } = identity;
-  const uuid = await dfsContCreate(pool, { rootOwner: { uid, gid } });
+  const uuid = await dfsContCreate(pool, { rootOwner: { uid, gid }, ...(await bucketFormat(pool)) });
   try {
     await using container = await pool.contOpen(uuid, { mode: 'rw' });
     const [owner, { entries, owner: gateway }] = [`${user}@`, await container.getAcl()];
