@@ -2,7 +2,7 @@ import { readFileSync } from 'node:fs';
 import { userInfo } from 'node:os';
 
 import type { Daos } from '@daos/client';
-import { CONTAINER_PROPERTIES, isDaosError, retrying } from '@daos/common';
+import { CONTAINER_PROPERTIES, PoolProp, isDaosError, retrying } from '@daos/common';
 import {
   ControlClient,
   FAULT_ROLLED_BACK,
@@ -20,6 +20,7 @@ import {
   type PoolCreateParams,
 } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
+import { bucketFormat } from '@daos/s3/internal';
 
 import type { EngineWatch } from './engine_watch.js';
 import { RollbackWait } from './rollback_wait.js';
@@ -77,10 +78,7 @@ export class Administrator implements Disposable {
   }
 
   async format(): Promise<void> {
-    const { answers, errors } = await storageFormat(this.client);
-    const refused = answers.flatMap(({ response }) => [...response.mrets, ...response.crets]).find(({ state }) => state?.error)?.state;
-    const failure = errors.entries()[0]?.text ?? (refused && [refused.error, refused.info].filter(Boolean).join(': '));
-    if (failure) throw new Error(`formatting the storage failed: ${failure}`);
+    checkFormatted(await storageFormat(this.client));
   }
 
   /** Waits until so many ranks have joined. Throws when one of the engines has failed for good. */
@@ -128,13 +126,22 @@ export class Administrator implements Disposable {
   }
 
   /** Without a size, the pool takes most of the storage. */
-  async createPool(label: string, size?: Pick<PoolCreateParams, 'totalBytes' | 'tierRatio' | 'tierBytes'>): Promise<void> {
+  async createPool(
+    label: string,
+    size?: Pick<PoolCreateParams, 'totalBytes' | 'tierRatio' | 'tierBytes'>,
+    redundancyFactor?: number,
+  ): Promise<void> {
     const owner = ownerPrincipals();
     await poolCreate(this.client, {
       user: owner.user,
       userGroup: owner.group,
       acl: POOL_ACL,
-      properties: [{ number: POOL_LABEL_PROPERTY, value: { $case: 'strval', value: label } }],
+      properties: [
+        { number: POOL_LABEL_PROPERTY, value: { $case: 'strval', value: label } },
+        ...(redundancyFactor === undefined
+          ? []
+          : [{ number: PoolProp.REDUN_FAC, value: { $case: 'numval', value: BigInt(redundancyFactor) } } as const]),
+      ],
       ...(size ?? { tierBytes: await tierBytesOfShare(this.client, POOL_SHARE) }),
       shareTiers: true,
     });
@@ -165,6 +172,12 @@ export class Administrator implements Disposable {
   }
 }
 
+export function checkFormatted({ answers, errors }: Awaited<ReturnType<typeof storageFormat>>): void {
+  const refused = answers.flatMap(({ response }) => [...response.mrets, ...response.crets]).find(({ state }) => state?.error)?.state;
+  const failure = errors.entries()[0]?.text ?? (refused && [refused.error, refused.info].filter(Boolean).join(': '));
+  if (failure) throw new Error(`formatting the storage failed: ${failure}`);
+}
+
 /** DAOS_PROP_PO_LABEL. */
 const POOL_LABEL_PROPERTY = 1;
 
@@ -184,7 +197,7 @@ export async function ensureContainer(agentDir: string, poolLabel: string, label
     const pool = await daos.poolConnect(poolLabel, { mode: 'rw' });
     const containers = await pool.contList();
     if (containers.some((container) => container.label === label)) return;
-    await dfsContCreate(pool, { label }).catch((error: unknown) => {
+    await dfsContCreate(pool, { label, ...(await bucketFormat(pool)) }).catch((error: unknown) => {
       if (!isDfsError(error, 'EEXIST')) throw error;
     });
   } finally {

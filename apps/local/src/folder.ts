@@ -7,8 +7,12 @@ import { PROVIDERS, SOCKET_PROVIDER, providerNamed } from '@daos/common/internal
 import { syncFolder } from '@daos/gurt';
 import { stringify } from 'yaml';
 
+import { diskEngineSettings, diskServerSettings, diskTierBytes, storageOf } from './disks/layout.js';
+import { REPLICAS_MAX } from './disks/membership.js';
+import { isSame } from './disks/paths.js';
+import { hasDisks, readRecord } from './disks/record.js';
 import { LOOPBACK, findNetwork, type Network } from './network.js';
-import { planSizes, type TierSizes } from './sizes.js';
+import { SIZES_DEFAULT, planSizes, tierBytesFor, type TierBytes, type TierSizes } from './sizes.js';
 import { writeState } from './state_file.js';
 import { damagedConfig, readStoredServer } from './stored_config.js';
 
@@ -108,7 +112,8 @@ export class SystemFolder {
     return join(this.logDir, `daos_engine.${engine}.log`);
   }
   engineStorage(engine: number): string {
-    return join(this.dir, 'storage', `engine${engine}`);
+    const disks = readRecord(this.dir);
+    return disks ? storageOf(disks, engine) : join(this.dir, 'storage', `engine${engine}`);
   }
   get exists(): boolean {
     return existsSync(this.serverConfig(0));
@@ -117,6 +122,10 @@ export class SystemFolder {
   /** Whether the configuration was written for another directory that still exists. */
   get isCopy(): boolean {
     if (!this.exists) return false;
+    if (hasDisks(this.dir)) {
+      const { dir } = readRecord(this.dir) ?? this;
+      return existsSync(dir) && !isSame(dir, this.dir);
+    }
     const [{ scm_mount: mount }] = readStoredServer(this.serverConfig(0)).engines[0].storage;
     if (mount === undefined || !existsSync(mount)) return false;
     const [original, own] = [statSync(resolve(mount, '../../..')), statSync(this.dir)];
@@ -147,12 +156,19 @@ export class SystemFolder {
 
   /** Ports and target counts that the servers' configurations hold. */
   readPlan(): ServerPlan[] {
+    if (hasDisks(this.dir)) return [...(readRecord(this.dir)?.servers ?? [])];
     if (!this.exists) return [];
     const { mgmt_svc_replicas: servers } = readStoredServer(this.serverConfig(0));
     return servers.map((_, index) => {
       const { port, engines } = readStoredServer(this.serverConfig(index));
       return { port, engines: engines.map((engine) => ({ targets: engine.targets, fabricPort: engine.fabric_iface_port })) };
     });
+  }
+
+  /** The tiers of each rank, for a default pool that holds `capacity` bytes of files. */
+  tierBytesFor(capacity: bigint): TierBytes {
+    const disks = readRecord(this.dir);
+    return disks ? diskTierBytes(capacity, disks.membership) : tierBytesFor(capacity, this.readPlan());
   }
 
   /** Writes the configuration files. Storage sizes are chosen once and kept by later calls, unless a default pool of `poolBytes` needs more. */
@@ -165,7 +181,8 @@ export class SystemFolder {
   ): Promise<void> {
     const engineCount = servers.reduce((sum, server) => sum + server.engines.length, 0);
     this.checkStorageOf(engineCount);
-    const sizes = planSizes(this.dir, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
+    const isOnDisks = hasDisks(this.dir);
+    const sizes = isOnDisks ? SIZES_DEFAULT : planSizes(this.dir, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
     const { address } = this.network;
     const hosts = servers.length === 1 ? [address] : servers.map((server) => `${address}:${server.port}`);
     const [{ port } = { port: 0 }] = servers;
@@ -173,7 +190,13 @@ export class SystemFolder {
     for (const [index, server] of [...servers.entries()].reverse()) {
       await writeConfig(
         this.serverConfig(index),
-        this.serverFile(index, server, { replicas: hosts, socketDir, sizes, engineEnv, restartsEngines }),
+        this.serverFile(index, server, {
+          replicas: isOnDisks ? hosts.slice(0, REPLICAS_MAX) : hosts,
+          socketDir,
+          sizes,
+          engineEnv,
+          restartsEngines,
+        }),
       );
     }
     await this.writeAgentConfig(hosts, port, socketDir);
@@ -211,6 +234,7 @@ export class SystemFolder {
   }
 
   private serverFile(index: number, plan: ServerPlan, { replicas, socketDir, sizes, engineEnv, restartsEngines }: SystemSettings): object {
+    const isOnDisks = hasDisks(this.dir);
     return {
       name: 'daos_server',
       mgmt_svc_replicas: replicas,
@@ -218,7 +242,7 @@ export class SystemFolder {
       transport_config: this.transport('server'),
       provider: this.options.provider ?? SOCKET_PROVIDER,
       ...(this.network !== LOOPBACK && { control_iface: this.network.iface }),
-      ...(this.options.growsWithDisk && { single_file_system: true }),
+      ...(isOnDisks ? diskServerSettings(index) : this.options.growsWithDisk && { single_file_system: true }),
       socket_dir: index === 0 ? socketDir : join(socketDir, `s${index}`),
       control_log_file: this.serverLog(index),
       ...(!restartsEngines && { disable_engine_auto_restart: true }),
@@ -236,6 +260,7 @@ export class SystemFolder {
             { class: 'file', scm_mount: join(storage, 'scm'), scm_size: sizes.scmGib },
             this.options.dataTier?.(number) ?? { class: 'file', bdev_list: [join(storage, 'data')], bdev_size: sizes.dataGib },
           ],
+          ...(isOnDisks && diskEngineSettings(storage)),
         };
       }),
     };

@@ -10,12 +10,17 @@ import { Administrator, ensureContainer } from './administrator.js';
 import { LocalAgent } from './clients/agent.js';
 import { installedProgram } from './clients/client_host.js';
 import { Supervisor } from './clients/supervisor.js';
+import type { DiskOptions } from './disks/assembly.js';
+import { parseChangeRequest, refusal } from './disks/change_request.js';
+import type { ServerHost } from './disks/disk_servers.js';
+import { DiskSystem } from './disks/disk_system.js';
 import { EngineWatch } from './engine_watch.js';
 import { SystemFolder, checkFolderOptions, type FolderOptions, type ServerPlan } from './folder.js';
 import { FolderLock, type LockHandler } from './folder_lock.js';
-import { planServers, replanServers } from './plan.js';
+import { planDiskServers, planServers, replanServers } from './plan.js';
 import { ManagedProcess, childPids } from './process.js';
-import { tierBytesFor, tierRatioOf } from './sizes.js';
+import { tierRatioOf } from './sizes.js';
+import { CONTAINER_LABEL, POOL_LABEL } from './storage/defaults.js';
 import { LocalStorage } from './storage/local_storage.js';
 
 const READY_TIMEOUT_MS = 180_000;
@@ -25,10 +30,9 @@ const READY_TIMEOUT_PER_ENGINE_MS = 10_000;
 const FREE_BYTES_MIN = 2 ** 20;
 const RENEWAL_CHECK_MS = 24 * 3600 * 1000;
 
-export const POOL_LABEL = 'tank';
-export const CONTAINER_LABEL = 'home';
+export { CONTAINER_LABEL, POOL_LABEL };
 
-export interface LocalSystemOptions extends FolderOptions {
+export interface LocalSystemOptions extends FolderOptions, DiskOptions {
   /** Bytes of the default pool, over all engines and tiers. An existing pool is grown to it; it cannot shrink. */
   readonly size?: bigint | undefined;
   /** Instead of `size`: the bytes of files that the default pool holds at least. */
@@ -59,12 +63,14 @@ export class LocalSystem {
   private lock: FolderLock | undefined;
   /** Held while the system runs: servers and engines that are started again find their ports free. */
   private readonly ports = new PortClaims();
+  /** By number. A disk that has been missing since the start leaves a hole. */
   private servers: ManagedProcess[] = [];
   private serverCount = 0;
   private agent: LocalAgent | undefined;
   private supervisor: Supervisor | undefined;
   private renewal: NodeJS.Timeout | undefined;
   private admin: Administrator | undefined;
+  private disks: DiskSystem | undefined;
   private isCancelled = false;
 
   constructor(private readonly options: LocalSystemOptions) {
@@ -87,9 +93,12 @@ export class LocalSystem {
     this.checkOwner();
     const socketDir = this.folder.prepare();
     this.reportFullDisk();
-    this.lock = await FolderLock.take(socketDir, this.folder.dir, this.options.onRequest);
+    this.lock = await FolderLock.take(socketDir, this.folder.dir, (request) => this.answer(request));
     try {
+      this.disks = await DiskSystem.find(this.serverHost(socketDir), this.options);
+      await this.disks?.open();
       await this.prepareCertificates();
+      if (this.disks) return await this.startOnDisks(this.disks);
       const plan = await this.plan();
       const storage = new LocalStorage(this.folder, plan);
       const { needsFormat } = storage;
@@ -111,27 +120,37 @@ export class LocalSystem {
   /** Ends a start that is under way: it waits for nothing any more, stops what it has started, and rejects. */
   cancelStart(): void {
     this.isCancelled = true;
+    void this.disks?.cancel();
     this.admin?.[Symbol.dispose]();
   }
 
-  /** Resolves with a description when a server ends. From this call on, an agent that dies is restarted. */
+  /** With disks: copies the credentials in the system's directory to them. */
+  async keepFiles(): Promise<void> {
+    await this.disks?.keepFiles();
+  }
+
+  /**
+   * Resolves with a description when a server ends; with disks, when too few of them work. From this call on, an agent that dies is
+   * restarted, and so are the servers of disks.
+   */
   unexpectedExit(): Promise<string> {
     if (this.agent) this.supervisor?.watch(this.agent);
-    return Promise.race(this.servers.map((server) => server.describeEnd()));
+    return this.disks?.watch() ?? Promise.race(this.servers.map((server) => server.describeEnd()));
   }
 
   /** Orderly: agent first, then the servers, which stop their engines. True when all ended by themselves with 0. */
   async stop(): Promise<boolean> {
+    await this.disks?.cancel();
     await this.supervisor?.close();
     const agentEnded = await stopOne(this.agent?.process);
-    const serversEnded = await Promise.all(this.servers.map(stopOne));
+    const serversEnded = await Promise.all(Array.from(this.servers, stopOne));
     await this.release();
     return agentEnded && serversEnded.every(Boolean);
   }
 
   /** SIGKILL for every process at once, as a power cut would. */
   async killAll(): Promise<void> {
-    const closing = this.supervisor?.close();
+    const closing = Promise.all([this.supervisor?.close(), this.disks?.cancel()]);
     const engines = this.enginePids();
     const processes = this.processes();
     for (const process of processes) process.kill('SIGKILL');
@@ -156,7 +175,7 @@ export class LocalSystem {
   }
 
   /** Starts the process of one server; returns at once. */
-  startServer(index: number): void {
+  startServer(index: number): ManagedProcess {
     if (this.servers[index]?.isRunning) throw new Error(`server ${index} is already running`);
     const name = index === 0 ? 'daos_server' : `daos_server.${index}`;
     const command = this.program('server', 'daos_server', 'start', '-o', this.folder.serverConfig(index));
@@ -165,6 +184,7 @@ export class LocalSystem {
       logFile: join(this.folder.logDir, `${name}.out`),
       env: this.options.serverEnv?.(index) ?? {},
     });
+    return this.servers[index];
   }
 
   get agentPid(): number | undefined {
@@ -183,14 +203,44 @@ export class LocalSystem {
     return programsDir === undefined ? installedProgram(app, name, ...args) : [join(programsDir, name), ...args];
   }
 
-  /** The servers and the agent. */
+  /** The servers and the agent, without the servers of disks that are out of service. */
   processes(): ManagedProcess[] {
-    return this.agent ? [...this.servers, this.agent.process] : [...this.servers];
+    const servers = this.servers.filter(({ isRunning }) => isRunning || !this.disks);
+    return this.agent ? [...servers, this.agent.process] : servers;
+  }
+
+  private async answer(request: string): Promise<string> {
+    const change = parseChangeRequest(request);
+    if (change) return JSON.stringify(this.disks?.changes.handle(change) ?? refusal('the system is not running on disks'));
+    return (await this.options.onRequest?.(request)) ?? '';
+  }
+
+  private serverHost(socketDir: string): ServerHost {
+    const { folder, options, ports } = this;
+    return {
+      folder,
+      program: (...args) => this.program(...args),
+      onStep: (step) => options.onStep?.(step),
+      start: (slot) => this.startServer(slot),
+      kill: (slot) => this.killServer(slot),
+      plan: (count, targets, chosen) => planDiskServers({ count, targets, chosen }, folder.readPlan(), options, ports, folder.isCopy),
+      configure: (plan) => this.configure(plan, socketDir),
+    };
+  }
+
+  private async startOnDisks(disks: DiskSystem): Promise<void> {
+    await disks.startServers();
+    await this.awaitRollback();
+    await this.startAgent();
+    await this.createDefaults(disks.isDegraded);
+    await disks.markReady();
   }
 
   private async release(): Promise<void> {
     this.admin?.[Symbol.dispose]();
     this.admin = undefined;
+    this.disks?.close();
+    this.disks = undefined;
     await this.ports.release();
     clearInterval(this.renewal);
     this.lock?.release();
@@ -235,6 +285,7 @@ export class LocalSystem {
     const { folder, options } = this;
     await folder.writeConfigs(plan, socketDir, options.engineEnv, options.size, options.restartsEngines);
     this.serverCount = plan.length;
+    this.admin?.[Symbol.dispose]();
     this.admin = await Administrator.connect(folder.controlConfig);
     if (this.isCancelled) throw new Error('the start was cancelled');
   }
@@ -253,8 +304,11 @@ export class LocalSystem {
     const rollback = admin.rollbackWait(this.options.onStep);
     const joined = rollback.retrying(() => admin.waitJoined(engineCount, deadline(), engines));
     await this.whileRunning(this.servers, joined);
-    const hasPool = await rollback.retrying(() => admin.hasPool(POOL_LABEL));
-    if (hasPool) await this.whileRunning(this.servers, rollback.untilServed(POOL_LABEL));
+    await this.whileRunning(this.servers, this.awaitRollback(rollback));
+  }
+
+  private async awaitRollback(rollback = this.requireAdmin().rollbackWait(this.options.onStep)): Promise<void> {
+    if (await rollback.retrying(() => this.requireAdmin().hasPool(POOL_LABEL))) await rollback.untilServed(POOL_LABEL);
   }
 
   private async startAgent(): Promise<void> {
@@ -266,11 +320,15 @@ export class LocalSystem {
   private async createDefaults(isDegraded: boolean): Promise<void> {
     const admin = this.requireAdmin();
     const { size, capacity } = this.options;
-    const tierBytes = capacity === undefined ? undefined : tierBytesFor(capacity, this.folder.readPlan());
+    const tierBytes = capacity === undefined ? this.disks?.firstTierBytes : this.folder.tierBytesFor(capacity);
     if (!(await admin.hasPool(POOL_LABEL))) {
       this.options.onStep?.(`creating pool ${POOL_LABEL}`);
       const tierRatio = tierRatioOf(this.folder.readSizes());
-      await admin.createPool(POOL_LABEL, size === undefined ? tierBytes && { tierBytes } : { totalBytes: size, tierRatio });
+      await admin.createPool(
+        POOL_LABEL,
+        size === undefined ? tierBytes && { tierBytes } : { totalBytes: size, tierRatio },
+        this.disks ? 1 : undefined,
+      );
     } else if (isDegraded) {
       if ((capacity ?? size) !== undefined) this.options.onStep?.(`WARNING: pool ${POOL_LABEL} is not resized while storage is missing`);
     } else if (tierBytes) {
@@ -279,7 +337,7 @@ export class LocalSystem {
       this.options.onStep?.(`resizing pool ${POOL_LABEL} to ${formatBytes(size)}`);
       await admin.resizePool(POOL_LABEL, size).catch((error: unknown) => {
         // The usual command line must start the system, so that data can be deleted.
-        if (!isDaosError(error, 'NOSPACE') || !isDiskFull(join(this.folder.dir, 'storage'))) throw error;
+        if (!isDaosError(error, 'NOSPACE') || !isDiskFull(join(this.folder.engineStorage(0), '..'))) throw error;
         this.options.onStep?.(`WARNING: pool ${POOL_LABEL} was not resized, because the disk is full: ${error.detail}`);
       });
     }

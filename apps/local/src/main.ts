@@ -3,6 +3,7 @@ import { errorMessage, unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError, type Option } from 'commander';
 
 import { runConnect } from './commands/connect.js';
+import { runDiskAdd, runDiskReplace } from './commands/disk.js';
 import { runInvite } from './commands/invite.js';
 import { runEnv, runResize, runStatus, runStop } from './commands/manage.js';
 import { dirOption, mountOptions, normalizeVariables, parseCapacity, providerOption, startOptions } from './commands/options.js';
@@ -12,7 +13,7 @@ import { runDemo } from './demo.js';
 import { CONTAINER_LABEL, POOL_LABEL } from './local_system.js';
 
 function buildProgram(): Command {
-  const program = new Command('daos_local').description('Runs a complete DAOS system on this host, in one directory.');
+  const program = new Command('daos_local').description('Runs a complete DAOS system on this host, in one directory or on several disks.');
   const command = (name: string, description: string, options: readonly Option[] = [dirOption()]): Command =>
     options.reduce(
       (made, option) => made.addOption(option),
@@ -28,6 +29,20 @@ function buildProgram(): Command {
   command('resize', `grow the pool ${POOL_LABEL} while it is in use`)
     .argument('<size>', 'how much it can store, such as 500GB', parseCapacity)
     .action(runResize);
+  const disk = command('disk', 'replace or add a disk of a system that runs with --disk', []);
+  disk
+    .command('replace')
+    .description('put a new disk in the place of another, and wait until it is filled')
+    .argument('<old>', 'the disk, as "status" names it')
+    .argument('[new]', 'an empty directory on the new disk; default: the same path')
+    .addOption(dirOption())
+    .action(runDiskReplace);
+  disk
+    .command('add')
+    .description('spread the data over one more disk, and wait until it is filled')
+    .argument('<new>', 'an empty directory on the new disk')
+    .addOption(dirOption())
+    .action(runDiskAdd);
   command('unit', 'print a systemd unit that runs "start" with these options, as this user', startOptions()).action(runUnit);
   command('invite', 'write the address and the certificates that another host needs for "connect"')
     .argument('<file>', 'the invitation to create')

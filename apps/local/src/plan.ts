@@ -85,6 +85,27 @@ export async function replanServers(
   return servers;
 }
 
+/** A server with one engine for each of `count` disks. Those that run keep their `chosen` ports; `old` is as for `replanServers`. */
+export async function planDiskServers(
+  { count, targets, chosen }: { readonly count: number; readonly targets: number; readonly chosen: readonly ServerPlan[] },
+  old: readonly ServerPlan[],
+  options: FolderOptions,
+  claims: PortClaims,
+  isCopy: boolean,
+): Promise<ServerPlan[]> {
+  const ports = new PortChooser(claims);
+  ports.avoid(isCopy ? old : chosen);
+  const [servers, length] = [[...chosen], SYSTEM_TAGS + targets];
+  for (let index = chosen.length; index < count; index++) {
+    const before = old[index];
+    const invited = options.listen === undefined || isCopy ? undefined : before?.port;
+    const port = await ports.take(1, options.port === undefined ? invited : options.port + index, before?.port);
+    const given = options.fabricPort === undefined ? undefined : options.fabricPort + index * length;
+    servers.push({ port, engines: [{ targets, fabricPort: await ports.take(length, given, before?.engines[0]?.fabricPort) }] });
+  }
+  return servers;
+}
+
 function refuseOtherShape(old: readonly ServerPlan[], options: FolderOptions, dir: string): void {
   const engines = old[0]?.engines ?? [];
   const targets = engines[0]?.targets ?? 0;

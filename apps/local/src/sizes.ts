@@ -21,6 +21,8 @@ export const POOL_SHARE = 0.75;
 /** Multiples of one over this are exact in the 32-bit floats of a request, so that the tiers never add up to more than the size. */
 const RATIO_STEPS = 256;
 
+export type TierBytes = [metadata: bigint, data: bigint];
+
 /** GiB of each tier per engine. */
 export interface TierSizes {
   readonly scmGib: number;
@@ -52,11 +54,15 @@ export function planSizes(dir: string, engines: number, present: TierSizes | und
 }
 
 /** The tiers of each rank, for a pool that holds `capacity` bytes of files without redundancy. */
-export function tierBytesFor(capacity: bigint, servers: readonly ServerPlan[]): [metadata: bigint, data: bigint] {
+export function tierBytesFor(capacity: bigint, servers: readonly ServerPlan[]): TierBytes {
   const engines = servers.flatMap((server) => server.engines);
-  const [bytes, targets] = [Number(capacity) / engines.length, engines[0]?.targets ?? 1];
+  return rankTierBytes(Number(capacity) / engines.length, engines[0]?.targets ?? 1, engines.length);
+}
+
+/** The tiers of one of `ranks` that holds `bytes` on average. */
+export function rankTierBytes(bytes: number, targets: number, ranks: number): TierBytes {
   const metadata = Math.max(Math.min(bytes * METADATA.share, METADATA.bytesMaxPerEngine), targets * METADATA.bytesMinPerTarget);
-  const imbalance = IMBALANCE * Math.sqrt((bytes / targets) * MIB * (1 - 1 / (targets * engines.length)));
+  const imbalance = IMBALANCE * Math.sqrt((bytes / targets) * MIB * (1 - 1 / (targets * ranks)));
   const data = bytes * (1 + DATA_EXTRA_SHARE) + targets * (DATA_RESERVE_BYTES + imbalance);
   return [BigInt(Math.ceil(metadata)), BigInt(Math.ceil(data))];
 }

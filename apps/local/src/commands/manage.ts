@@ -8,7 +8,6 @@ import { Administrator } from '../administrator.js';
 import { SystemFolder } from '../folder.js';
 import { FolderLock } from '../folder_lock.js';
 import { POOL_LABEL } from '../local_system.js';
-import { tierBytesFor } from '../sizes.js';
 import type { ServiceStatus } from './service.js';
 
 /** As for `systemctl status`. */
@@ -63,7 +62,7 @@ export function runEnv({ dir }: DirFlags): void {
 export async function runResize(capacity: bigint, { dir }: DirFlags): Promise<void> {
   const { folder } = await runningSystem(dir);
   using admin = await Administrator.connect(folder.controlConfig);
-  if (!(await admin.growPool(POOL_LABEL, tierBytesFor(capacity, folder.readPlan())))) {
+  if (!(await admin.growPool(POOL_LABEL, folder.tierBytesFor(capacity)))) {
     throw new Error(`pool ${POOL_LABEL} can already store more than ${formatBytes(capacity)}, and cannot shrink`);
   }
   process.stdout.write(`Pool ${POOL_LABEL} can store ${formatBytes(capacity)}\n`);
@@ -77,6 +76,10 @@ export async function runningSystem(dir: string): Promise<{ folder: SystemFolder
   throw new Error(`the system in ${folder.dir} is ${status?.state ?? 'stopped'}: this command needs it to be running`);
 }
 
+export function socketDirOf({ runDir }: SystemFolder): string {
+  return lstatSync(runDir).isSymbolicLink() ? realpathSync(runDir) : runDir;
+}
+
 function existingFolder(dir: string): SystemFolder {
   const folder = new SystemFolder(dir);
   if (folder.exists || existsSync(folder.runDir)) return folder;
@@ -86,8 +89,7 @@ function existingFolder(dir: string): SystemFolder {
 async function ask(folder: SystemFolder, request: keyof typeof TIMEOUTS_MS): Promise<ServiceStatus | undefined> {
   // The link in a copy can lead to the sockets of the original.
   if (!existsSync(folder.runDir) || folder.isCopy) return undefined;
-  const socketDir = lstatSync(folder.runDir).isSymbolicLink() ? realpathSync(folder.runDir) : folder.runDir;
-  const reply = await FolderLock.ask(socketDir, request, TIMEOUTS_MS[request]);
+  const reply = await FolderLock.ask(socketDirOf(folder), request, TIMEOUTS_MS[request]);
   if (reply !== '') return reply === undefined ? undefined : (JSON.parse(reply) as ServiceStatus);
   throw new Error(`the system in ${folder.dir} does not respond: if an earlier release or another program started it, stop it there`);
 }

@@ -8,6 +8,7 @@ import { checkBucketName, checkOrigin } from '@daos/s3/internal';
 import { checkCredentials, type Credentials } from '@daos/s3/keys';
 import { InvalidArgumentError, Option } from 'commander';
 
+import { checkDiskOptions } from '../disks/assembly.js';
 import { checkFolderOptions, type FolderOptions } from '../folder.js';
 import { POOL_LABEL } from '../local_system.js';
 import { LOOPBACK } from '../network.js';
@@ -30,6 +31,8 @@ export interface StartFlags
     Pick<FolderOptions, 'dir' | 'targets' | 'engines' | 'servers' | 'port' | 'fabricPort' | 'provider' | 'listen'>,
     Omit<LocalGatewayOptions, 'host' | 'credentials' | 'onStep' | 'signal'> {
   readonly size?: bigint;
+  readonly disk?: readonly string[];
+  readonly erasureCode?: boolean;
   readonly degraded?: boolean;
   readonly insecure?: boolean;
   readonly snapshots?: string;
@@ -60,8 +63,12 @@ export function mountOptions(): Option[] {
 export function startOptions(): Option[] {
   return [
     dirOption(),
+    option('--disk <dir>', 'keep everything redundantly in these directories, one per disk; repeat it, or use commas').argParser(
+      parseDisks,
+    ),
+    option('--erasure-code', 'with four disks or more, first start only: files take 1.5 times their size instead of twice'),
     option('--size <size>', `how much the pool ${POOL_LABEL} can store, such as 100GB; it can grow later`).argParser(parseCapacity),
-    option('--targets <n>', 'targets (threads) per engine, first start only; default 2').argParser(unsigned),
+    option('--targets <n>', 'targets (threads) per engine, first start only; default 2, or 1 with --disk').argParser(unsigned),
     option('--engines <n>', 'engines (processes) of each server, first start only; default 1').argParser(unsigned),
     option('--servers <n>', 'servers, each a replica of the management service, first start only; default 1').argParser(unsigned),
     option('--listen <address>', 'IPv4 address or interface for the mounts of invited hosts; default: loopback only'),
@@ -69,7 +76,7 @@ export function startOptions(): Option[] {
     option('--port <port>', 'TCP port of the control plane; default: a free one').env(`${PREFIX}CONTROL_PORT`).argParser(unsigned),
     option('--fabric-port <port>', 'first TCP port of the engines; default: a free range').argParser(unsigned),
     providerOption(),
-    option('--degraded', 'start without the engines whose storage is missing, and without a mount or gateway that fails'),
+    option('--degraded', 'start without missing storage, or from one of two disks, and without a mount or gateway that fails'),
     option('--insecure', 'use no certificates: every account of the host can then administer the system'),
     option('--snapshots <schedule>', 'snapshots to keep of home and of each --bucket, such as hourly=24,daily=7; or off').argParser(
       checkSchedule,
@@ -112,6 +119,7 @@ export function checkMountFlags({ mount, async }: MountFlags): void {
 
 export function checkStartFlags(flags: StartFlags): void {
   checkMountFlags(flags);
+  if (flags.disk) checkDiskOptions({ ...flags, disks: flags.disk });
   checkFolderOptions({ ...flags, secure: !flags.insecure });
   const unused = flags.s3 === undefined && gatewayOptions().find((each) => each.attributeName() in flags);
   if (unused) throw new Error(`--${unused.name()} (${unused.envVar}) is an option of the S3 gateway: add --s3 PORT, or omit it`);
@@ -136,6 +144,12 @@ export function parseCapacity(text: string): bigint {
   if (bytes === undefined) throw new InvalidArgumentError(sizeComplaint(text));
   if (bytes === 0n || bytes > SIZE_MAX) throw new InvalidArgumentError('the size must be larger than zero, and at most 1 PB');
   return bytes;
+}
+
+function parseDisks(text: string, earlier: readonly string[] = []): string[] {
+  const paths = text.split(',').map((path) => path.trim());
+  if (paths.includes('')) throw new InvalidArgumentError('A path is empty.');
+  return [...earlier, ...paths.map(absolute)];
 }
 
 function checkSchedule(text: string): string {

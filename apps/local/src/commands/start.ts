@@ -3,6 +3,7 @@ import { shellWord } from '@daos/gurt/internal';
 
 import { ensureSchedule } from '../administrator.js';
 import { startConsole, type LocalConsole } from '../clients/console.js';
+import { readRecord } from '../disks/record.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '../local_system.js';
 import { LocalGateway, type LocalGatewayOptions } from '../s3.js';
 import { checkStartFlags, takeCredentials, type StartFlags } from './options.js';
@@ -14,10 +15,11 @@ export async function runStart(flags: StartFlags): Promise<void> {
   checkStartFlags(flags);
   const credentials = takeCredentials(flags, process.env);
   const [service, startedMs] = [new Service(), performance.now()];
-  const { size: capacity, insecure, ...options } = flags;
+  const { size: capacity, disk: disks, insecure, ...options } = flags;
   const system = new LocalSystem({
     ...options,
     capacity,
+    disks,
     secure: !insecure,
     growsWithDisk: true,
     onStep: printStep,
@@ -47,9 +49,11 @@ export async function runStart(flags: StartFlags): Promise<void> {
       (error: unknown) => void printStep(`WARNING: no web console: ${errorMessage(error)}`),
     );
     if (webConsole) service.addresses.console = webConsole.loginUrl;
+    await system.keepFiles();
+    const places = readRecord(folder.dir)?.places.flatMap((place) => place?.path ?? []) ?? [folder.dir];
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
     return [
-      `DAOS system ready in ${seconds} s: pool ${POOL_LABEL}, container ${CONTAINER_LABEL}, data in ${folder.dir}`,
+      `DAOS system ready in ${seconds} s: pool ${POOL_LABEL}, container ${CONTAINER_LABEL}, data in ${places.join(', ')}`,
       ...(webConsole ? [`Web console: ${webConsole.loginUrl}`] : []),
       await writeEnvironment(folder, { hasS3: flags.s3 !== undefined }),
       ...(flags.listen === undefined ? [] : [`Listening on ${folder.network.address}; to admit another host, run: daos_local invite FILE`]),

@@ -2,6 +2,8 @@ import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 
 import { installedProgram } from '../clients/client_host.js';
+import { absentMount, placeOf } from '../disks/paths.js';
+import { readRecord } from '../disks/record.js';
 import { SECRET_VARIABLE, checkStartFlags, startOptions, takeCredentials, type StartFlags } from './options.js';
 
 /** `daos_local unit`. */
@@ -20,7 +22,7 @@ Description=DAOS on one host
 Wants=network-online.target
 After=network-online.target
 RequiresMountsFor=${quoted(dir)}
-RequiresMountsFor=${quoted(`${dir}/storage`)}
+${storageDependencies(dir, flags.disk).join('\n')}
 
 [Service]
 Type=exec
@@ -38,6 +40,20 @@ LimitNOFILE=65536
 [Install]
 WantedBy=multi-user.target
 `);
+}
+
+/** The mounts of disks are waited for, but not required: the system starts without one that fails. */
+function storageDependencies(dir: string, given: readonly string[] | undefined): string[] {
+  const disks = given ?? readRecord(dir)?.places.flatMap((place) => place?.path ?? []);
+  if (!disks) return [`RequiresMountsFor=${quoted(`${dir}/storage`)}`];
+  const units = new Set(disks.map((disk) => mountUnitOf(absentMount(disk) ?? placeOf(disk).mountPoint)));
+  return [...units].flatMap((unit) => [`Wants=${unit}`, `After=${unit}`]);
+}
+
+/** As `systemd-escape --path --suffix=mount`. */
+function mountUnitOf(mountPoint: string): string {
+  const escaped = mountPoint.slice(1).replace(/^\.|[^\w:./]/gu, (char) => Buffer.from(char).toString('hex').replace(/../g, '\\x$&'));
+  return `${escaped.replaceAll('/', '-') || '-'}.mount`;
 }
 
 function argumentsOf(flags: StartFlags): string[] {

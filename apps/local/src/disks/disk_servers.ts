@@ -1,0 +1,222 @@
+import { execFile } from 'node:child_process';
+import { promisify } from 'node:util';
+
+import { errorMessage } from '@daos/gurt';
+import { shellWord } from '@daos/gurt/internal';
+
+import type { ClientHost } from '../clients/client_host.js';
+import { EngineWatch } from '../engine_watch.js';
+import type { ServerPlan } from '../folder.js';
+import type { ManagedProcess } from '../process.js';
+import { RollbackWait } from '../rollback_wait.js';
+import type { DiskSet } from './disk_set.js';
+import { hasQuorum, isMirror, survivorOf } from './membership.js';
+import { probe, problemOf, type Probe } from './probe.js';
+import { Ranks } from './ranks.js';
+
+const RETRY_MS_FIRST = 2_000;
+/** A server that has run this long is restarted without a pause. */
+const RETRY_MS_MAX = 60_000;
+
+/** What runs the processes. Servers are numbered by slot. */
+export interface ServerHost extends Pick<ClientHost, 'folder' | 'program'> {
+  readonly onStep: (step: string) => void;
+  readonly start: (slot: number) => ManagedProcess;
+  readonly kill: (slot: number) => Promise<void>;
+  /** Ports for `count` servers, of which the first have `chosen` ones. */
+  readonly plan: (count: number, targets: number, chosen: readonly ServerPlan[]) => Promise<ServerPlan[]>;
+  readonly configure: (servers: readonly ServerPlan[]) => Promise<void>;
+}
+
+interface Run {
+  readonly process: ManagedProcess;
+  readonly engine: EngineWatch;
+  readonly startedMs: number;
+  /** Of the storage that it has open. */
+  identity?: string | undefined;
+}
+
+/** Runs a server for each attached disk: ends that of a disk that is gone, and starts that of one that has returned. */
+export class DiskServers {
+  private readonly runs = new Map<number, Run>();
+  private readonly retries = new Map<number, { readonly atMs: number; readonly pauseMs: number }>();
+  /** Storage that was created later is a copy, which may still be incomplete. */
+  private readonly seenMs = new Map<number, number>();
+  private readonly openedMs = Date.now();
+  private tail: Promise<unknown> = Promise.resolve();
+
+  constructor(
+    readonly set: DiskSet,
+    readonly host: ServerHost,
+    readonly signal: AbortSignal,
+  ) {}
+
+  /** The attached disks that have an engine's storage. */
+  get formatted(): number[] {
+    return this.set.attached.filter((slot) => this.set.member(slot).state !== 'new');
+  }
+
+  /** Whatever changes labels or servers takes turns. */
+  inTurn<T>(work: () => Promise<T>): Promise<T> {
+    const turn = this.tail.then(work);
+    this.tail = turn.catch(() => undefined);
+    return turn;
+  }
+
+  connect(): Promise<Ranks> {
+    return Ranks.connect(this.host.folder.controlConfig, this.signal);
+  }
+
+  async configure(): Promise<void> {
+    const { set, host } = this;
+    set.servers = await host.plan(set.slots.length, set.membership.targets, set.servers);
+    await set.save();
+    await host.configure(set.servers);
+  }
+
+  start(slot: number): void {
+    this.signal.throwIfAborted();
+    const engine = new EngineWatch([this.host.folder.serverLog(slot)]);
+    this.runs.set(slot, { engine, startedMs: Date.now(), process: this.host.start(slot) });
+  }
+
+  async stop(slots: readonly number[]): Promise<void> {
+    const stopping = slots.flatMap((slot) => this.runs.get(slot)?.process.stop() ?? []);
+    for (const slot of slots) this.runs.delete(slot);
+    await Promise.all(stopping);
+  }
+
+  /** Waits until each has joined or is detached. Throws if the system cannot serve without the latter. */
+  async untilJoined(slots: readonly number[]): Promise<void> {
+    using ranks = await this.connect();
+    const haveJoined = async (): Promise<boolean> => {
+      for (const [slot, run] of this.runs) {
+        const { process } = run;
+        const problem = process.isRunning ? await this.problemOf(slot, run) : `${process.name} has exited: ${process.logTail(1)}`;
+        if (problem !== undefined) await this.drop(slot, problem);
+      }
+      this.checkServable();
+      const members = await ranks.peek(slots);
+      return slots.every((slot, index) => {
+        const [run, { state = '', lastUpdate = '' } = {}] = [this.runs.get(slot), members[index]];
+        // The database still has the states from before the start.
+        return !run || (['joined', 'checkerstarted'].includes(state) && Date.parse(lastUpdate) >= run.startedMs);
+      });
+    };
+    await new RollbackWait(ranks.client, this.signal, this.host.onStep).retrying(() => ranks.until('the engines to join', haveJoined));
+  }
+
+  /** Makes both services go on from the only disk that is not lost. No server is running. */
+  async resume(slot: number): Promise<void> {
+    const { set, host } = this;
+    host.onStep(`restoring the services from ${set.name(slot)} alone`);
+    const [command, ...args] = host.program('server', 'daos_server', 'ms', 'recover', '--force', '-o', host.folder.serverConfig(slot));
+    await promisify(execFile)(command, args);
+    this.start(slot);
+    await this.untilJoined([slot]);
+    using ranks = await this.connect();
+    await ranks.restoreServices(slot).catch((cause: unknown) => {
+      throw new Error(`cannot resume from ${set.name(slot)}: ${errorMessage(cause)}. Try again, or resume from the other disk`, { cause });
+    });
+    await set.commit({ phase: 'ready' });
+  }
+
+  /** Throws, with the remedy, unless the services have a quorum on the `working` disks. */
+  checkServable(working = this.set.attached): void {
+    const { set } = this;
+    const { membership } = set;
+    if (membership.phase === 'creating' && set.problems.size > 0) throw new Error(`cannot use ${set.describeProblems()}`);
+    // Until a third disk is filled, the pool service needs both others.
+    const isNeeded = (slot: number): boolean => isMirror(membership) && !set.member(slot).isAdded && set.member(slot).state !== 'lost';
+    if (hasQuorum(membership, working) && set.slots.filter(isNeeded).every((slot) => working.includes(slot))) return;
+    const survivor = survivorOf(membership, working);
+    const remedy = survivor === undefined ? '' : `; or go on from the other disk alone: ${resumeCommand(set.dir, set.name(survivor))}`;
+    throw new Error(
+      `too few disks work (${set.describeProblems()}); nothing was formatted. Mount what is missing, and start again${remedy}`,
+    );
+  }
+
+  /** One round of supervision. */
+  async tend(): Promise<void> {
+    const { set, host } = this;
+    for (const [slot, run] of this.runs) {
+      const problem = await this.problemOf(slot, run);
+      if (problem !== undefined) {
+        await this.drop(slot, problem);
+      } else if (!run.process.isRunning) {
+        host.onStep(await run.process.describeEnd());
+        this.retryLater(slot);
+      }
+    }
+    for (const slot of set.slots) {
+      if (this.runs.has(slot) || performance.now() < (this.retries.get(slot)?.atMs ?? 0)) continue;
+      if (['active', 'filling'].includes(set.member(slot).state)) await this.restart(slot);
+    }
+  }
+
+  private async problemOf(slot: number, run: Run): Promise<string | undefined> {
+    const { set } = this;
+    const found = await probe(set.name(slot));
+    const problem = set.problems.get(slot) ?? problemOf(set.member(slot), found);
+    if (problem !== undefined) return problem;
+    run.identity ??= found.storage?.identity;
+    if (found.storage && run.identity !== found.storage.identity) return 'it was exchanged while in use';
+    this.seenMs.set(slot, Date.now());
+    try {
+      run.engine.check();
+      return undefined;
+    } catch (error) {
+      return errorMessage(error);
+    }
+  }
+
+  /** An orderly stop would write to the bare mount point. */
+  private async drop(slot: number, problem: string): Promise<void> {
+    this.set.detach(slot, problem);
+    this.host.onStep(`WARNING: the disk ${this.set.name(slot)} is out of service: ${problem}`);
+    this.retryLater(slot);
+    await this.host.kill(slot);
+  }
+
+  private retryLater(slot: number): void {
+    const hasLasted = Date.now() - (this.runs.get(slot)?.startedMs ?? Date.now()) > RETRY_MS_MAX;
+    const pauseMs = hasLasted ? 0 : (this.retries.get(slot)?.pauseMs ?? 0);
+    this.retries.set(slot, { atMs: performance.now() + pauseMs, pauseMs: Math.min(2 * pauseMs + RETRY_MS_FIRST, RETRY_MS_MAX) });
+    this.runs.delete(slot);
+  }
+
+  private async restart(slot: number): Promise<void> {
+    const { set, host } = this;
+    const place = set.places[slot];
+    if (!place) return;
+    const found = await probe(place.path, set.problems.has(slot) ? RETRY_MS_FIRST : undefined);
+    const problem = problemOf(set.member(slot), found) ?? this.objectionTo(slot, found);
+    if (problem !== undefined) {
+      if (problem !== set.problems.get(slot)) host.onStep(`WARNING: the disk ${place.path} is out of service: ${problem}`);
+      return set.detach(slot, problem);
+    }
+    this.retryLater(slot);
+    if (set.problems.has(slot)) {
+      set.attach(slot, place.path);
+      await set.commit();
+      if (set.problems.has(slot)) return;
+      await this.configure();
+    }
+    host.onStep(`starting the server of ${place.path} again`);
+    this.start(slot);
+  }
+
+  private objectionTo(slot: number, { storage, label }: Probe): string | undefined {
+    if ((label?.membership.resumes.length ?? 0) > this.set.membership.resumes.length) return 'it has run without the other disks';
+    const isCopy = this.set.problems.has(slot) && (storage?.createdMs ?? 0) > (this.seenMs.get(slot) ?? this.openedMs);
+    return isCopy ? 'it is a copy; restart the system when that is complete' : undefined;
+  }
+}
+
+export function resumeCommand(dir: string, survivor: string): string {
+  return `daos_local start --dir ${shellWord(dir)} --disk ${shellWord(survivor)} --degraded`;
+}
+
+export function replaceCommand(dir: string, disk: string): string {
+  return `daos_local disk replace ${shellWord(disk)} --dir ${shellWord(dir)}`;
+}

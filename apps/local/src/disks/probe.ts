@@ -1,0 +1,89 @@
+import { constants } from 'node:fs';
+import { access, readFile, readdir, stat } from 'node:fs/promises';
+import { join } from 'node:path';
+
+import { isDaosError, pause } from '@daos/common';
+import { errorMessage } from '@daos/gurt';
+
+import { ENGINE_NAME, LABEL_NAME, REPLACED_NAME, decodeLabel, labelPath, type Label, type Member } from './label.js';
+
+/** Longer than a disk takes to spin up. */
+const RESPONSE_MS_MAX = 30_000;
+/** What an empty file system has, and what an interrupted first write of a label leaves. */
+const IGNORED_NAMES = ['lost+found', '.zfs', `${LABEL_NAME}.new`, `${LABEL_NAME}.tmp`];
+const OWN_NAMES = [LABEL_NAME, ENGINE_NAME, REPLACED_NAME];
+/** A hung disk must not occupy one thread of the pool after another. */
+const inProgress = new Map<string, Promise<Probe>>();
+
+/** What a directory holds. */
+export interface Probe {
+  readonly path: string;
+  /** `remains`: files of a disk, without a valid label. `occupied`: other files. */
+  readonly content: 'absent' | 'empty' | 'disk' | 'remains' | 'occupied' | 'unusable';
+  readonly label?: Label | undefined;
+  /** Why no engine can start from it. */
+  readonly problem?: string;
+  /** Of the engine's directory. They tell a disk from its copy. */
+  readonly storage?: { readonly identity: string; readonly createdMs: number };
+}
+
+/** Never rejects, and writes nothing. */
+export async function probe(path: string, timeoutMs = RESPONSE_MS_MAX): Promise<Probe> {
+  const inspection = inProgress.get(path) ?? inspect(path).finally(() => inProgress.delete(path));
+  inProgress.set(path, inspection);
+  const over = new AbortController();
+  const found = await Promise.race([inspection, pause(timeoutMs, over.signal)]);
+  over.abort();
+  return found ?? { path, content: 'unusable', problem: 'it does not respond' };
+}
+
+/** Why the directory cannot serve as `member`. */
+export function problemOf(member: Member, found: Probe | undefined): string | undefined {
+  if (!found) return 'it is in none of the given directories';
+  if (found.content !== 'disk') return found.problem;
+  if (found.label?.disk !== member.id) return 'it holds another disk, or one that was replaced';
+  if (member.state === 'lost') return 'it is outdated, because the system was resumed without it';
+  return member.state === 'new' ? undefined : found.problem;
+}
+
+async function inspect(path: string): Promise<Probe> {
+  let label: Label | undefined;
+  try {
+    const names = (await readdir(path)).filter((name) => !IGNORED_NAMES.includes(name));
+    if (names.includes(LABEL_NAME)) label = decodeLabel(await readFile(labelPath(path), 'utf8'));
+    await access(path, constants.W_OK);
+    if (label) return { path, content: 'disk', label, ...(await inspectStorage(join(path, ENGINE_NAME))) };
+    if (names.length === 0) return { path, content: 'empty', problem: 'it is empty' };
+    const other = names.find((name) => !OWN_NAMES.includes(name));
+    if (other === undefined) return { path, content: 'remains', problem: `its label ${LABEL_NAME} is missing` };
+    return { path, content: 'occupied', problem: `it holds other files, such as ${JSON.stringify(other)}` };
+  } catch (error) {
+    if (isDaosError(error)) return { path, content: error.der === 'DF_INVAL' ? 'remains' : 'unusable', problem: error.detail };
+    if ((error as NodeJS.ErrnoException).code === 'ENOENT') return { path, content: 'absent', problem: 'it does not exist' };
+    return { path, content: 'unusable', label, problem: describeFailure(error) };
+  }
+}
+
+async function inspectStorage(engine: string): Promise<Pick<Probe, 'storage' | 'problem'>> {
+  try {
+    for (const part of ['scm/superblock', 'data']) await access(join(engine, part));
+    const { dev, ino, birthtimeMs } = await stat(engine, { bigint: true });
+    return { storage: { identity: `${dev}:${ino}`, createdMs: Number(birthtimeMs) } };
+  } catch (error) {
+    if ((error as NodeJS.ErrnoException).code !== 'ENOENT') throw error;
+    return { problem: 'its storage is incomplete' };
+  }
+}
+
+export function describeFailure(error: unknown): string {
+  switch ((error as NodeJS.ErrnoException).code ?? '') {
+    case 'EROFS':
+      return 'it is read-only';
+    case 'ENOTDIR':
+      return 'it is not a directory (a device needs a mounted file system)';
+    case 'EACCES':
+      return `the user with ID ${process.geteuid?.()} has no access to it (hand it over with chown -R)`;
+    default:
+      return errorMessage(error);
+  }
+}

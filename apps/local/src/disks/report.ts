@@ -1,0 +1,89 @@
+import type { PoolInfo } from '@daos/control';
+import { shellWord } from '@daos/gurt/internal';
+
+import type { SystemFolder } from '../folder.js';
+import { replaceCommand, resumeCommand } from './disk_servers.js';
+import type { Member } from './label.js';
+import { isMirror, isUnfinished, survivorOf } from './membership.js';
+import { spaceOf } from './paths.js';
+import { probe, problemOf, type Probe } from './probe.js';
+import { nameOf, readRecord, type DiskRecord } from './record.js';
+
+const PROBE_TIMEOUT_MS = 5_000;
+
+export interface DiskStatus {
+  readonly path: string;
+  /** `stopped`: intact, but the pool does not respond. `down`: readable, but its rank is out of service. */
+  readonly state: 'ok' | 'stopped' | 'rebuilding' | 'down' | 'missing' | 'failed';
+  /** Why it is missing or has failed. */
+  readonly problem?: string;
+  readonly free_bytes: number | null;
+  readonly total_bytes: number | null;
+}
+
+export interface DiskReport {
+  readonly disks: readonly DiskStatus[];
+  /** Further disks that can fail without a loss of data. */
+  readonly failures_tolerated: number;
+  readonly next: string | null;
+}
+
+/**
+ * Undefined for a system without `--disk`. `pool` is a query with health, space, rebuild, and the disabled and dead engines; undefined if
+ * that has failed.
+ */
+export async function diskReport(folder: SystemFolder, pool: PoolInfo | undefined): Promise<DiskReport | undefined> {
+  const record = readRecord(folder.dir);
+  if (!record) return undefined;
+  const disks = await Promise.all(
+    record.membership.members.map(async (member, slot) => {
+      const path = nameOf(record, slot);
+      return statusOf(path, member, record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined, pool);
+    }),
+  );
+  return { disks, failures_tolerated: toleranceOf(record, disks, pool), next: nextCommand(record, disks, pool) };
+}
+
+export function isServing({ state, rank = -1 }: Member, { disabledRanks, deadRanks }: PoolInfo): boolean {
+  return state === 'active' && !disabledRanks?.has(rank) && !deadRanks?.has(rank);
+}
+
+function statusOf(path: string, member: Member, found: Probe | undefined, pool: PoolInfo | undefined): DiskStatus {
+  const problem = problemOf(member, found);
+  if (problem !== undefined) {
+    const isMissing = !found || found.content === 'absent' || found.content === 'empty';
+    return { path, state: isMissing ? 'missing' : 'failed', problem, free_bytes: null, total_bytes: null };
+  }
+  const { freeBytes = null, totalBytes = null } = spaceOf(path) ?? {};
+  return { path, state: stateOf(member, pool), free_bytes: freeBytes, total_bytes: totalBytes };
+}
+
+function stateOf(member: Member, pool: PoolInfo | undefined): DiskStatus['state'] {
+  if (!pool) return 'stopped';
+  if (isUnfinished(member)) return 'rebuilding';
+  return isServing(member, pool) ? 'ok' : 'down';
+}
+
+function toleranceOf({ membership }: DiskRecord, disks: readonly DiskStatus[], pool: PoolInfo | undefined): number {
+  const { members } = membership;
+  const out = members.filter((member, slot) => !member.isAdded && (member.state !== 'active' || disks[slot]?.problem !== undefined));
+  if (!pool?.health) return out.length === 0 ? 1 : 0;
+  // The pool notices a failure some seconds later.
+  if (out.some(({ rank = -1 }) => !pool.disabledRanks?.has(rank))) return 0;
+  const { containers, serviceFailures, managementFailures = 0 } = pool.health;
+  // A mirror restores its services from either replica.
+  const services = isMirror(membership) ? pool.serviceRanks.length - 1 : Math.min(serviceFailures, managementFailures);
+  return Math.max(0, Math.min(services, ...containers.map(({ failures }) => failures)));
+}
+
+function nextCommand(record: DiskRecord, disks: readonly DiskStatus[], pool: PoolInfo | undefined): string | null {
+  const { dir, membership, places } = record;
+  if (!pool) {
+    const intact = [...disks.keys()].filter((slot) => disks[slot]?.problem === undefined);
+    const survivor = survivorOf(membership, intact);
+    return survivor === undefined ? `daos_local start --dir ${shellWord(dir)}` : resumeCommand(dir, nameOf(record, survivor));
+  }
+  const broken = disks.findIndex(({ problem }) => problem !== undefined);
+  const slot = broken >= 0 || pool.rebuild?.state === 'busy' ? broken : disks.findIndex(({ state }) => state !== 'ok');
+  return slot < 0 ? null : `${replaceCommand(dir, nameOf(record, slot))}${places[slot] ? '' : ' NEW'}`;
+}
