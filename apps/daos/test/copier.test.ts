@@ -167,6 +167,25 @@ describe('copying a tree', () => {
     expect(lstatSync(join(dir, 'link'))).toMatchObject({ nlink: 2, size: 0 });
   });
 
+  it.each([
+    ['removes a new file', false, undefined],
+    ['empties an overwritten file', true, 0],
+  ])('%s if only its close fails', async (_, exists, size) => {
+    writeFileSync(join(dir, 'src'), Buffer.alloc(5 * 1024 * 1024, 'new'));
+    if (exists) writeFileSync(join(dir, 'out'), 'old');
+    const folder = LocalFolder.at(dir);
+    const createFile = folder.createFile.bind(folder);
+    folder.createFile = async (...args) => {
+      const file = await createFile(...args);
+      const close = file.close.bind(file);
+      file.close = () => close().then(() => Promise.reject(Object.assign(new Error('full'), { code: 'ENOSPC' })));
+      return file;
+    };
+    const copier = new Copier(options());
+    await copyDir(copier, folder);
+    expect([copier.stats.failed, lstatSync(join(dir, 'out'), { throwIfNoEntry: false })?.size]).toEqual([1, size]);
+  });
+
   it('stops when the system is gone, because each file would wait for it', async () => {
     makeTree(dir);
     let stored = 0;

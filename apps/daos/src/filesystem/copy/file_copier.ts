@@ -70,17 +70,19 @@ export class FileCopier {
     const size = await attemptRead('Failed to stat', sourcePath, () => source.size());
     const target = await attempt('Failed to create', targetPath, () => to.createFile(name, mode, policy));
     const run = new PieceRun(step, target, targetPath);
+    let closing: Promise<void> | undefined;
     try {
       // Files of the kernel have contents and no size.
       await this.copyPieces(run, size === 0 ? Number.POSITIVE_INFINITY : size);
       await attempt('File write failed:', targetPath, () => target.complete(Math.min(run.end, size || run.end)));
+      // NFS reports failed writes here.
+      await attempt('File write failed:', targetPath, () => (closing = target.close()));
     } catch (error) {
       step.onBytes(-run.copied);
       // Best effort: the failure that is told is the first one.
       if (!(error instanceof CopyError && isHopeless(error.status))) await target.discard().catch(() => undefined);
+      if (!closing) await target.close().catch(() => undefined);
       throw error;
-    } finally {
-      await target.close();
     }
   }
 

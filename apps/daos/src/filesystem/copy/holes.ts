@@ -41,8 +41,7 @@ export class SparseFile implements TargetFile {
     private readonly file: WritableFile,
     /** The shortest hole that is worth a write more. */
     private readonly holeBytes: number,
-    /** Only for a file that the copy has created. */
-    private readonly remove?: () => Promise<unknown>,
+    private readonly undo: () => Promise<unknown> = () => file.truncate(0),
   ) {}
 
   async write(data: Uint8Array, offset: number): Promise<void> {
@@ -58,7 +57,7 @@ export class SparseFile implements TargetFile {
   }
 
   async discard(): Promise<void> {
-    await (this.remove ? this.remove() : this.file.truncate(0));
+    await this.undo();
   }
 
   close(): Promise<void> {

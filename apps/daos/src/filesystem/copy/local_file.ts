@@ -20,8 +20,8 @@ const closeFile = promisify(close);
 export interface OpenTarget {
   readonly fd: number;
   readonly isFile: boolean;
-  /** Only for a file that was just created. */
-  readonly remove?: (() => Promise<void>) | undefined;
+  /** As in `TargetFile`. It uses the path, because a failed `close` releases the descriptor. */
+  readonly discard: () => Promise<void>;
 }
 
 /** A file of this host, open for reading. */
@@ -55,7 +55,7 @@ export class LocalSource implements SourceFile {
   }
 }
 
-export function localTarget({ fd, isFile, remove }: OpenTarget): TargetFile {
+export function localTarget({ fd, isFile, discard }: OpenTarget): TargetFile {
   const file = {
     write: async (data: Uint8Array, offset: number): Promise<void> => {
       for (let done = 0; done < data.length;) done += (await writeAt(fd, data, done, data.length - done, offset + done)).bytesWritten;
@@ -64,9 +64,7 @@ export function localTarget({ fd, isFile, remove }: OpenTarget): TargetFile {
     close: (): Promise<void> => closeFile(fd),
   };
   // A device has neither holes nor a size.
-  return isFile
-    ? new SparseFile(file, HOLE_BYTES, remove)
-    : { ...file, complete: () => Promise.resolve(), discard: () => Promise.resolve() };
+  return isFile ? new SparseFile(file, HOLE_BYTES, discard) : { ...file, complete: () => Promise.resolve(), discard };
 }
 
 /** Writes the whole content. */

@@ -1,5 +1,5 @@
 import { chmodSync, closeSync, constants, fstatSync, ftruncateSync, lstatSync, openSync, type BigIntStats } from 'node:fs';
-import { chmod, lchown, link, lstat, mkdir, opendir, readdir, readlink, rmdir, symlink, unlink } from 'node:fs/promises';
+import { chmod, lchown, link, lstat, mkdir, opendir, readdir, readlink, rmdir, symlink, truncate, unlink } from 'node:fs/promises';
 
 import { S_IFMT } from '@daos/dfs';
 import { physicalPath } from '@daos/dfs/links';
@@ -108,14 +108,14 @@ export class LocalFolder implements TreeFolder {
   async storeFile(name: Buffer, data: Uint8Array, mode: number, policy: ModePolicy): Promise<void> {
     const target = this.openTarget(name, mode, policy);
     try {
-      storeSync(target, data);
+      try {
+        storeSync(target, data);
+      } finally {
+        closeSync(target.fd);
+      }
     } catch (error) {
-      await localTarget(target)
-        .discard()
-        .catch(() => undefined);
+      await target.discard().catch(() => undefined);
       throw error;
-    } finally {
-      closeSync(target.fd);
     }
   }
 
@@ -218,11 +218,11 @@ export class LocalFolder implements TreeFolder {
     const created = unless(['EEXIST'], () => openSync(path, WRITE_FLAGS | constants.O_CREAT | constants.O_EXCL, initial));
     const fd = created ?? openSync(path, WRITE_FLAGS);
     try {
-      if (created === undefined && !fstatSync(fd).isFile()) return { fd, isFile: false };
+      if (created === undefined && !fstatSync(fd).isFile()) return { fd, isFile: false, discard: () => Promise.resolve() };
       const hasMode = created !== undefined && !this.hasDefaultAcl && (mode & currentUmask()) === 0;
       if (policy === 'exact' && !hasMode) setExactMode(path, mode);
       if (created === undefined) ftruncateSync(fd, 0);
-      return { fd, isFile: true, remove: created === undefined ? undefined : () => unlink(path) };
+      return { fd, isFile: true, discard: () => (created === undefined ? truncate(path) : unlink(path)) };
     } catch (error) {
       closeSync(fd);
       throw error;
