@@ -46,7 +46,7 @@ import type { Relay } from './relay/rpc.js';
 
 const log = getLogger('crt');
 const COMPLAINT_INTERVAL_MS = 60_000;
-const POOL_RETAINED_BYTES = 32 * 1024 * 1024;
+const POOL_RETAINED_BYTES = 48 * 1024 * 1024;
 
 /** A context that only calls. */
 export function cartClient(options: CartOptions = {}): CartContext {

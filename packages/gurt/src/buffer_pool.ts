@@ -8,6 +8,9 @@ const SIZE_BITS_MAX = 26;
  */
 export class BufferPool {
   private readonly free: Buffer[][] = Array.from({ length: SIZE_BITS_MAX + 1 }, () => []);
+  /** By power of two: the number of the last `take`. */
+  private readonly takenAt = new Float64Array(SIZE_BITS_MAX + 1);
+  private takes = 0;
   private retained = 0;
 
   constructor(
@@ -22,6 +25,7 @@ export class BufferPool {
   /** `length` bytes with any content. */
   take(length: number): Buffer {
     const bits = sizeBits(length);
+    this.takenAt[bits] = ++this.takes;
     const buffer = this.free[bits]?.pop();
     if (!buffer) return this.allocate(1 << bits).subarray(0, length);
     this.retained -= 1 << bits;
@@ -33,7 +37,8 @@ export class BufferPool {
     const bits = sizeBits(buffer.length);
     const size = 1 << bits;
     const list = this.free[bits];
-    if (!list || this.retained + size > this.retainedMax) return;
+    if (!list || (list.length + 1) * size > this.retainedMax) return;
+    while (this.retained + size > this.retainedMax) this.evictFor(bits);
     this.retained += size;
     list.push(buffer);
   }
@@ -43,6 +48,14 @@ export class BufferPool {
     for (let bits = SIZE_BITS_MAX; bits >= SIZE_BITS_MIN && this.retained > bytes; bits--) {
       while (this.retained > bytes && this.free[bits]?.pop()) this.retained -= 1 << bits;
     }
+  }
+
+  /** Drops a buffer of the least recently used other size. Otherwise the sizes of an earlier workload would fill the pool for good. */
+  private evictFor(keptBits: number): void {
+    const others = this.free.flatMap((list, bits) => (bits !== keptBits && list.length > 0 ? bits : []));
+    const oldest = others.reduce((a, b) => ((this.takenAt[a] ?? 0) <= (this.takenAt[b] ?? 0) ? a : b));
+    this.free[oldest]?.pop();
+    this.retained -= 1 << oldest;
   }
 }
 
