@@ -110,16 +110,16 @@ it('the refusal of a shared commit fails only the call that has caused it', asyn
 });
 
 describe('the commits of large asynchronous writes', () => {
-  const WRITES = 16;
+  const WRITES = 24;
 
-  /** Fills two blocks of each file, and strikes during the first commit, which is slow. Checks the store after each commit. */
+  /** Fills three blocks of each file, and strikes during the first commit, which is slow. Checks the store after each commit. */
   async function streamed(strike: (mount: OneMount) => void, keepsTurns = true) {
     const { mount, handles } = await withOpenFiles('async');
     const block = Buffer.alloc(1 << 20, 1);
     const seen = { overlapping: 0, stored: 0, isPrefix: true };
     mount.cluster.observers.add(() => {
       const files = handles.map(({ file }) => mount.cluster.container.data(file.node.oid));
-      const blocks = [0, block.length].flatMap((offset) => files.map((data) => data[offset] ?? 0));
+      const blocks = [0, 1, 2].flatMap((n) => files.map((data) => data[n * block.length] ?? 0));
       seen.isPrefix &&= /^1*0*$/.test(blocks.join(''));
       seen.stored = blocks.filter(Boolean).length;
     });
@@ -133,7 +133,7 @@ describe('the commits of large asynchronous writes', () => {
       return send(keepsTurns ? commit : { ...commit, isLeased: false, turn: Promise.resolve(true) });
     });
     await mount.run(async () => {
-      for (let i = 0; i < WRITES; i++) await write(mount.kernel, handles[i % 8] as Handle, block, i < 8 ? 0 : block.length);
+      for (let i = 0; i < WRITES; i++) await write(mount.kernel, handles[i % 8] as Handle, block, (i >> 3) * block.length);
       await mount.kernel.vfs.close();
     });
     await mount.wait(100);
@@ -146,14 +146,14 @@ describe('the commits of large asynchronous writes', () => {
     ['the pool map changes', ({ cluster }) => cluster.rebuild()],
     ['the mount reconnects', ({ store }) => store.reconnect()],
   ])('overlap, and a crash at any moment would leave a prefix, when %s', async (_, strike) => {
-    expect(await streamed(strike)).toEqual({ overlapping: 4, stored: WRITES, isPrefix: true });
+    expect(await streamed(strike)).toEqual({ overlapping: 3, stored: WRITES, isPrefix: true });
   });
 
   it('are all cancelled when the first is refused', async () => {
     const refuse = (): never => {
       throw new DaosError('REC2BIG');
     };
-    expect(await streamed(refuse)).toEqual({ overlapping: 4, stored: 0, isPrefix: true });
+    expect(await streamed(refuse)).toEqual({ overlapping: 3, stored: 0, isPrefix: true });
   });
 
   it('would leave no prefix if they did not wait for their turn', async () => {

@@ -21,10 +21,10 @@ import { Step } from './step.js';
 
 /** A batch is sealed after this long, which leaves half of the promised second for its commit. */
 const OPEN_MS = 500;
-const BATCH_BYTES_MAX = 4 << 20;
+const BATCH_BYTES_MAX = 8 << 20;
 const BATCH_WEIGHT_MAX = 1024;
 /** Of all batches. Beyond that, operations wait. */
-export const BUFFERED_BYTES_MAX = 16 << 20;
+export const BUFFERED_BYTES_MAX = 24 << 20;
 const BUFFERED_WEIGHT_MAX = 4 * BATCH_WEIGHT_MAX;
 /** Each attempt but the first follows the end of a session on some target, or the refusal of a shared commit. */
 const COMMIT_ATTEMPTS_MAX = 8;
