@@ -3,6 +3,7 @@ import { jest } from '@jest/globals';
 
 import { DtxHandle } from '../../src/index.js';
 import { vosChanges } from '../../src/internal.js';
+import { ChangeRow } from '../../src/layout/spaces.js';
 import { AKEY, DKEY, Rig } from '../aggregate/rig.js';
 import { HASHED, bytes, single, unitOid } from '../fixture.js';
 import { changeRowCount, changed, nameOf } from './stored_changes.js';
@@ -65,6 +66,21 @@ describe('the change log', () => {
     await rig.aggregate(0, 10);
     expect([await rig.aggregate(11, 20), rig.stored().length, changed(rig.container, 10n)]).toEqual([true, 2, ['1/dkey']]);
     expect([await rig.aggregate(0, 20), rig.stored().length, rowCount()]).toEqual([true, 1, 1]);
+  });
+
+  it('finds a deferred rewrite in a row of 0.7.0', async () => {
+    await rig.destroy();
+    rig = await Rig.create({ nvmeBytes: 1 << 30 });
+    await rig.object.updateArray(1n, DKEY, AKEY, 0, 'a'.repeat(1 << 18));
+    await rig.object.updateArray(2n, DKEY, AKEY, 0, 'b'.repeat(4096));
+    await rig.container.aggregate({ lo: 0n, hi: 3n }, { defersRewrites: true });
+    const { rows } = rig.state.changes;
+    const stored = [...rows.scan(rows.span(ChangeRow.FILED, { lo: 0n, hi: 0n }))];
+    expect(stored.map(({ key, value }) => [Buffer.from(key).toString('hex'), value.length])).toEqual([
+      ['2c0000000000010100000000000000000000000000000007000000000000000100000000000104646b6579', 0],
+    ]);
+    await rig.container.aggregate({ lo: 0n, hi: 3n }, { valuesOnly: { since: 0n }, compacts: { isLast: true } });
+    expect([rig.stored().length, rig.state.changes.hasDeferred]).toEqual([1, false]);
   });
 
   it('lists everything although aggregation files and joins intervals between pages', async () => {
