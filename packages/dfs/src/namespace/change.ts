@@ -194,7 +194,7 @@ type Make<T> = (change: Change) => Promise<T>;
 
 /**
  * Makes one change of names, in one commit that fails unless `links` hold. The first try takes them for granted, which costs no
- * round trip. When somebody else was faster, the next one reads what it relies on. Throws what `make` throws when that was said of
+ * round trip. After a conflict, the next one reads what it relies on. Throws what `make` throws when that was said of
  * folders that are there, else `BrokenLinks`. All in `make` that talks to servers belongs to the transaction.
  */
 export async function changeNames<T>(fs: FileSystem, links: readonly Link[], make: Make<T>, options: OpOptions = {}): Promise<T> {

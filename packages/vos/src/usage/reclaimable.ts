@@ -34,7 +34,7 @@ export class Reclaimable {
     if ((this.tiers[tier].bytes += bytes) >= SIGNIFICANT_BYTES) this.raise(tier);
   }
 
-  /** Whoever deletes in a full pool expects to write again, so any amount is significant, in both tiers. */
+  /** A user who deletes in a full pool expects to write again, so any amount is significant, in both tiers. */
   deleted(epoch: Epoch, bytesMin: number): void {
     this.add(epoch, bytesMin);
     this.raise('scm');
