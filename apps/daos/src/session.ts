@@ -105,7 +105,9 @@ export async function withPool<T>(
 export async function connectPool(daos: Daos, id: string, mode: 'ro' | 'rw', signal: AbortSignal): Promise<Pool> {
   const timeoutMs = CONNECT_TIMEOUT_MS;
   const late = new DaosError('TIMEDOUT', `no engine has responded for pool ${id} within ${timeoutMs / 1000} s; see: dmg system query`);
-  return bounded(daos.poolConnect(id, { mode, signal, timeoutMs }), timeoutMs + CONNECT_GRACE_MS, late, signal);
+  const connect = (): Promise<Pool> =>
+    bounded(daos.poolConnect(id, { mode, signal, timeoutMs }), timeoutMs + CONNECT_GRACE_MS, late, signal);
+  return (await import('@daos/client/internal')).orAsLocalOwner(daos, connect);
 }
 
 /** The result of `work`, or a rejection when the time is up or the signal is aborted, whatever `work` does then. */
