@@ -1,6 +1,3 @@
-import { readFileSync } from 'node:fs';
-import { userInfo } from 'node:os';
-
 import type { Daos } from '@daos/client';
 import { CONTAINER_PROPERTIES, PoolProp, isDaosError, retrying } from '@daos/common';
 import {
@@ -22,6 +19,7 @@ import {
 import { errorMessage } from '@daos/gurt';
 import { bucketFormat } from '@daos/s3/internal';
 
+import { ownAccount } from './account/account.js';
 import type { EngineWatch } from './engine_watch.js';
 import { RollbackWait } from './rollback_wait.js';
 import { POOL_SHARE } from './sizes.js';
@@ -120,6 +118,11 @@ export class Administrator implements Disposable {
     }
   }
 
+  /** For other steps of a start, which end with it. */
+  get control(): { client: ControlClient; signal: AbortSignal } {
+    return { client: this.client, signal: this.controller.signal };
+  }
+
   async hasPool(label: string): Promise<boolean> {
     const { pools } = await poolList(this.client, { noQuery: true });
     return pools.some((pool) => pool.label === label);
@@ -131,10 +134,10 @@ export class Administrator implements Disposable {
     size?: Pick<PoolCreateParams, 'totalBytes' | 'tierRatio' | 'tierBytes'>,
     redundancyFactor?: number,
   ): Promise<void> {
-    const owner = ownerPrincipals();
+    const owner = await ownAccount();
     await poolCreate(this.client, {
-      user: owner.user,
-      userGroup: owner.group,
+      user: `${owner.user}@`,
+      userGroup: `${owner.group}@`,
       acl: POOL_ACL,
       properties: [
         { number: POOL_LABEL_PROPERTY, value: { $case: 'strval', value: label } },
@@ -212,23 +215,6 @@ export async function ensureSchedule(agentDir: string, poolLabel: string, label:
   const container = await (await daos.poolConnect(poolLabel, { mode: 'ro' })).contOpen(label, { mode: 'rw' });
   const [present] = await container.getProps(['snap_schedule']);
   if (present?.value !== value) await container.setProps({ snap_schedule: value });
-}
-
-/** The caller as DAOS names principals: `user@` and `group@`. */
-function ownerPrincipals(): { user: string; group: string } {
-  const { username, gid } = userInfo();
-  return { user: `${username}@`, group: `${groupName(gid)}@` };
-}
-
-function groupName(gid: number): string {
-  try {
-    const line = readFileSync('/etc/group', 'utf8')
-      .split('\n')
-      .find((entry) => entry.split(':')[2] === String(gid));
-    return line?.split(':')[0] ?? String(gid);
-  } catch {
-    return String(gid);
-  }
 }
 
 function sleep(ms: number): Promise<void> {

@@ -11,7 +11,7 @@ import { diskEngineSettings, diskServerSettings, diskTierBytes, storageOf } from
 import { REPLICAS_MAX } from './disks/membership.js';
 import { isSame } from './disks/paths.js';
 import { hasDisks, readRecord } from './disks/record.js';
-import { LOOPBACK, findNetwork, type Network } from './network.js';
+import { LOOPBACK } from './network.js';
 import { SIZES_DEFAULT, planSizes, tierBytesFor, type TierBytes, type TierSizes } from './sizes.js';
 import { writeState } from './state_file.js';
 import { damagedConfig, readStoredServer } from './stored_config.js';
@@ -65,14 +65,12 @@ export interface ServerPlan {
 /** Paths of a local system, all below one folder. */
 export class SystemFolder {
   readonly dir: string;
-  readonly network: Network;
 
   constructor(
     dir: string,
     private readonly options: Pick<FolderOptions, 'certificates' | 'secure' | 'listen' | 'growsWithDisk' | 'provider' | 'dataTier'> = {},
   ) {
     this.dir = resolve(dir);
-    this.network = options.listen === undefined ? LOOPBACK : findNetwork(options.listen);
   }
 
   /** The directory of the certificates that the system generates for itself, if it uses them. */
@@ -183,7 +181,7 @@ export class SystemFolder {
     this.checkStorageOf(engineCount);
     const isOnDisks = hasDisks(this.dir);
     const sizes = isOnDisks ? SIZES_DEFAULT : planSizes(this.dir, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
-    const { address } = this.network;
+    const { address } = LOOPBACK;
     const hosts = servers.length === 1 ? [address] : servers.map((server) => `${address}:${server.port}`);
     const [{ port } = { port: 0 }] = servers;
     // The first server's file comes last: a system exists from then on, with the files of all its servers.
@@ -241,7 +239,6 @@ export class SystemFolder {
       port: plan.port,
       transport_config: this.transport('server'),
       provider: this.options.provider ?? SOCKET_PROVIDER,
-      ...(this.network !== LOOPBACK && { control_iface: this.network.iface }),
       ...(isOnDisks ? diskServerSettings(index) : this.options.growsWithDisk && { single_file_system: true }),
       socket_dir: index === 0 ? socketDir : join(socketDir, `s${index}`),
       control_log_file: this.serverLog(index),
@@ -252,7 +249,7 @@ export class SystemFolder {
         return {
           targets: engine.targets,
           nr_xs_helpers: 0,
-          fabric_iface: this.network.iface,
+          fabric_iface: LOOPBACK.iface,
           fabric_iface_port: engine.fabricPort,
           log_file: this.engineLog(number),
           env_vars: Object.entries(engineEnv).map(([name, value]) => `${name}=${value}`),

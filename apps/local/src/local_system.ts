@@ -1,4 +1,4 @@
-import { statSync, statfsSync } from 'node:fs';
+import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { isDaosError } from '@daos/common';
@@ -6,6 +6,9 @@ import { formatBytes } from '@daos/control';
 import { PortClaims, errorMessage } from '@daos/gurt';
 
 import { ensureCertificates, renewAgedCertificates } from './access/certificates.js';
+import { Relay } from './access/relay.js';
+import { checkOwnership } from './account/ownership.js';
+import { takeOver } from './account/takeover.js';
 import { Administrator, ensureContainer } from './administrator.js';
 import { LocalAgent } from './clients/agent.js';
 import { installedProgram } from './clients/client_host.js';
@@ -17,7 +20,8 @@ import { DiskSystem } from './disks/disk_system.js';
 import { EngineWatch } from './engine_watch.js';
 import { SystemFolder, checkFolderOptions, type FolderOptions, type ServerPlan } from './folder.js';
 import { FolderLock, type LockHandler } from './folder_lock.js';
-import { planDiskServers, planServers, replanServers } from './plan.js';
+import { checkListen } from './network.js';
+import { planDiskServers, planServers, portsOf, replanServers } from './plan.js';
 import { ManagedProcess, childPids } from './process.js';
 import { tierRatioOf } from './sizes.js';
 import { CONTAINER_LABEL, POOL_LABEL } from './storage/defaults.js';
@@ -39,6 +43,8 @@ export interface LocalSystemOptions extends FolderOptions, DiskOptions {
   readonly capacity?: bigint | undefined;
   /** Starts without the engines whose storage is missing. Default: the start fails. */
   readonly degraded?: boolean | undefined;
+  /** Records the account that runs the system, and takes its pools, files and keys over from an earlier one. */
+  readonly takesOver?: boolean;
   readonly onRequest?: LockHandler;
   /** Told about every step, for progress lines. */
   readonly onStep?: (step: string) => void;
@@ -60,6 +66,8 @@ export interface LocalSystemOptions extends FolderOptions, DiskOptions {
  */
 export class LocalSystem {
   readonly folder: SystemFolder;
+  /** With `listen`, while the system runs. */
+  relay: Relay | undefined;
   private lock: FolderLock | undefined;
   /** Held while the system runs: servers and engines that are started again find their ports free. */
   private readonly ports = new PortClaims();
@@ -90,7 +98,8 @@ export class LocalSystem {
   async start(): Promise<void> {
     this.isCancelled = false;
     this.supervisor = new Supervisor(this.options.onStep);
-    this.checkOwner();
+    if (this.options.listen !== undefined) checkListen(this.options.listen, this.folder.exists);
+    if (this.options.takesOver ?? this.folder.ownCertificates) await checkOwnership(this.folder, this.options.disks);
     const socketDir = this.folder.prepare();
     this.reportFullDisk();
     this.lock = await FolderLock.take(socketDir, this.folder.dir, (request) => this.answer(request));
@@ -111,6 +120,7 @@ export class LocalSystem {
       await this.whileRunning(this.servers, this.requireAdmin().checkDevices(this.options.onStep));
       await this.startAgent();
       await this.createDefaults(missing.length > 0);
+      await this.startRelay();
     } catch (error) {
       await this.stop();
       throw error;
@@ -234,6 +244,7 @@ export class LocalSystem {
     await this.startAgent();
     await this.createDefaults(disks.isDegraded);
     await disks.markReady();
+    await this.startRelay();
   }
 
   private async release(): Promise<void> {
@@ -241,6 +252,8 @@ export class LocalSystem {
     this.admin = undefined;
     this.disks?.close();
     this.disks = undefined;
+    await this.relay?.close();
+    this.relay = undefined;
     await this.ports.release();
     clearInterval(this.renewal);
     this.lock?.release();
@@ -249,13 +262,11 @@ export class LocalSystem {
     this.agent = undefined;
   }
 
-  /** Keys that another user generated would lock the owner out. */
-  private checkOwner(): void {
-    const { folder } = this;
-    if (!folder.exists || folder.ownCertificates === undefined) return;
-    const { uid } = statSync(folder.serverConfig(0));
-    if (uid !== process.geteuid?.())
-      throw new Error(`the system in ${folder.dir} belongs to the user with ID ${uid}: start it as that user`);
+  private async startRelay(): Promise<void> {
+    const { listen, onStep } = this.options;
+    if (listen === undefined) return;
+    this.relay = new Relay(listen, () => portsOf(this.folder.readPlan()), onStep);
+    await this.relay.start();
   }
 
   private async prepareCertificates(): Promise<void> {
@@ -319,6 +330,7 @@ export class LocalSystem {
 
   private async createDefaults(isDegraded: boolean): Promise<void> {
     const admin = this.requireAdmin();
+    if (this.options.takesOver) await takeOver({ ...admin.control, folder: this.folder, onStep: (step) => this.options.onStep?.(step) });
     const { size, capacity } = this.options;
     const tierBytes = capacity === undefined ? this.disks?.firstTierBytes : this.folder.tierBytesFor(capacity);
     if (!(await admin.hasPool(POOL_LABEL))) {

@@ -5,9 +5,10 @@ import { Command, InvalidArgumentError, type Option } from 'commander';
 import { runConnect } from './commands/connect.js';
 import { runDiskAdd, runDiskReplace } from './commands/disk.js';
 import { runInvite } from './commands/invite.js';
-import { runEnv, runResize, runStatus, runStop } from './commands/manage.js';
-import { dirOption, mountOptions, normalizeVariables, parseCapacity, providerOption, startOptions } from './commands/options.js';
+import { runEnv, runResize, runStop } from './commands/manage.js';
+import { connectOptions, dirOption, normalizeVariables, parseCapacity, providerOption, startOptions } from './commands/options.js';
 import { runStart } from './commands/start.js';
+import { runStatus } from './commands/status.js';
 import { runUnit } from './commands/unit.js';
 import { runDemo } from './demo.js';
 import { CONTAINER_LABEL, POOL_LABEL } from './local_system.js';
@@ -21,7 +22,7 @@ function buildProgram(): Command {
     );
   program.version(versionLine('daos_local'), '--version', 'show the version');
   command('start', 'run a system in the foreground; Ctrl-C shuts it down cleanly', startOptions()).action(runStart);
-  command('status', 'show its state and addresses; exit status 0 if all of it serves, 3 if it is stopped')
+  command('status', 'test its disks, pool, gateway and mount; exit status 0 if all of it serves, 3 if it is stopped')
     .option('-j, --json', 'print JSON')
     .action(runStatus);
   command('stop', 'shut it down cleanly, and wait for that').action(runStop);
@@ -43,12 +44,15 @@ function buildProgram(): Command {
     .argument('<new>', 'an empty directory on the new disk')
     .addOption(dirOption())
     .action(runDiskAdd);
-  command('unit', 'print a systemd unit that runs "start" with these options, as this user', startOptions()).action(runUnit);
+  command('unit', 'print a systemd unit that runs "start" with these options, as this user', startOptions())
+    .option('--connect <file>', 'run "connect" with this invitation instead')
+    .action(runUnit);
   command('invite', 'write the address and the certificates that another host needs for "connect"')
     .argument('<file>', 'the invitation to create')
     .option('--user <name>', `let this account use the container ${CONTAINER_LABEL}; one with the owner's name already can`)
+    .option('--host <name>', 'the name by which the other host finds this one, also after its address changes')
     .action(runInvite);
-  command('connect', 'use the system of another host: run an agent and a mount in the foreground', [dirOption(), ...mountOptions()])
+  command('connect', 'use the system of another host: wait for it, and run an agent and a mount in the foreground', connectOptions())
     .argument('<file>', 'what "invite" wrote there')
     .action(runConnect);
   command('demo', 'copy a directory in, kill every process, restart, copy it out and compare', [providerOption()])

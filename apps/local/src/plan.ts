@@ -106,6 +106,13 @@ export async function planDiskServers(
   return servers;
 }
 
+/** The control and fabric ports. */
+export function portsOf(servers: readonly ServerPlan[]): number[] {
+  const ofEngine = ({ fabricPort, targets }: EnginePlan): number[] =>
+    Array.from({ length: SYSTEM_TAGS + targets }, (_, tag) => fabricPort + tag);
+  return servers.flatMap(({ port, engines }) => [port, ...engines.flatMap(ofEngine)]);
+}
+
 function refuseOtherShape(old: readonly ServerPlan[], options: FolderOptions, dir: string): void {
   const engines = old[0]?.engines ?? [];
   const targets = engines[0]?.targets ?? 0;

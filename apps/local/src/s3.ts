@@ -7,6 +7,7 @@ import type { AccessKey, Credentials } from '@daos/s3/keys';
 
 import { ensureContainer } from './administrator.js';
 import { spawnOn, type ClientHost } from './clients/client_host.js';
+import { probeGateway } from './clients/probes.js';
 import { ensureAccessKey } from './clients/s3_key.js';
 import type { Restartable } from './clients/supervisor.js';
 import { POOL_LABEL } from './local_system.js';
@@ -14,7 +15,7 @@ import { LOOPBACK } from './network.js';
 import type { ManagedProcess } from './process.js';
 import { writeState } from './state_file.js';
 
-const SERVING = /^Serving .* at \S+:(\d+)\n/m;
+const SERVING = /^Serving pool \S+ at (\S+):(\d+)(?:, metrics at (\S+))?\n/m;
 const ALL_ADDRESSES = ['0.0.0.0', '[::]'];
 
 /** Those without a comment are the options of `daos_s3`. */
@@ -31,6 +32,8 @@ export interface LocalGatewayOptions {
   readonly ignorePublicAcls?: boolean;
   readonly corsOrigin?: readonly string[];
   readonly domain?: readonly string[];
+  readonly accessLog?: string;
+  readonly metrics?: string;
   /** Receives notices about access keys. */
   readonly onStep?: (step: string) => void;
   /** Cancels the start. */
@@ -66,7 +69,7 @@ export class LocalGateway implements Restartable {
     };
     const process = await launch(port, options.signal);
     try {
-      const servedPort = Number(SERVING.exec(process.output)?.[1]);
+      const servedPort = Number(SERVING.exec(process.output)?.[2]);
       const url = `${originOf(options)}:${servedPort}`;
       const env = { AWS_ENDPOINT_URL: url, AWS_ACCESS_KEY_ID: key.id, AWS_SECRET_ACCESS_KEY: key.secret, AWS_REGION: 'us-east-1' };
       await writeState(folder.s3Env, shellExports(env));
@@ -75,6 +78,18 @@ export class LocalGateway implements Restartable {
       await process.stop();
       throw error;
     }
+  }
+
+  get metricsUrl(): string | undefined {
+    return SERVING.exec(this.process.output)?.[3];
+  }
+
+  /** At the address on which it listens: the name in `url` may lead elsewhere. */
+  check(signal: AbortSignal): Promise<void> {
+    const [, origin, port] = SERVING.exec(this.process.output) ?? [];
+    const url = new URL(`${origin}:${port}`);
+    if (ALL_ADDRESSES.includes(url.hostname)) url.hostname = LOOPBACK.address;
+    return probeGateway(url.origin, signal);
   }
 
   async restart(signal: AbortSignal): Promise<void> {
@@ -94,7 +109,17 @@ export class LocalGateway implements Restartable {
 
 function argumentsOf(
   port: number,
-  { host = LOOPBACK.address, tlsCert, tlsKey, allowAnonymous, ignorePublicAcls, corsOrigin, domain }: LocalGatewayOptions,
+  {
+    host = LOOPBACK.address,
+    tlsCert,
+    tlsKey,
+    allowAnonymous,
+    ignorePublicAcls,
+    corsOrigin,
+    domain,
+    accessLog,
+    metrics,
+  }: LocalGatewayOptions,
 ): string[] {
   const valued = {
     pool: POOL_LABEL,
@@ -104,6 +129,8 @@ function argumentsOf(
     'tls-key': tlsKey,
     'cors-origin': corsOrigin,
     domain,
+    'access-log': accessLog,
+    metrics,
   };
   const words = Object.entries(valued).flatMap(([name, values = []]) => [values].flat().flatMap((value) => [`--${name}`, value]));
   return [...words, ...(allowAnonymous ? ['--allow-anonymous'] : []), ...(ignorePublicAcls ? ['--ignore-public-acls'] : [])];

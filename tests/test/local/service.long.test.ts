@@ -65,6 +65,12 @@ describe('daos_local', () => {
     ['start --listen 0.0.0.0', {}, /127.0.0.1 \(lo\)/],
     ['unit --s3 0 --access-key app', { DAOS_LOCAL_SECRET_KEY: 'long enough' }, /--secret-key-file/],
     ['status', { DAOS_LOCAL_DIRECTORY: 'x' }, /DAOS_LOCAL_DIRECTORY has no effect[^]*no system in/],
+    ['start --size 100', {}, /100 bytes.* unit/],
+    ['start --multi-user', {}, /add --mount/],
+    ['start --metrics 9001', {}, /add --s3/],
+    ['start', { DAOS_LOCAL_INSECURE: 'off\r', DAOS_LOCAL_S3: '70000\r' }, /'70000' from env/],
+    ['unit --connect file --s3 0', {}, /--s3 .* not an option of "connect"/],
+    ['invite file --host store:1', {}, /without a port/],
     ['connect /dev/null', {}, /not an invitation/],
   ])('refuses %s with %j before it creates anything', async (args, env, message) => {
     expect(await local(args, env)).toMatchObject({ code: 1, stderr: expect.stringMatching(message) });

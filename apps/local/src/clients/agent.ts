@@ -3,6 +3,7 @@ import { join } from 'node:path';
 
 import type { ManagedProcess } from '../process.js';
 import { spawnOn, type ClientHost } from './client_host.js';
+import { probePool } from './probes.js';
 import type { Restartable } from './supervisor.js';
 
 /** The `daos_agent` of a directory. It holds nothing, and clients find one that was restarted. */
@@ -17,6 +18,10 @@ export class LocalAgent implements Restartable {
 
   untilReady(signal?: AbortSignal): Promise<void> {
     return this.process.untilReady(() => existsSync(this.socket), 'daos_agent did not start', signal);
+  }
+
+  check(signal: AbortSignal): Promise<void> {
+    return probePool(this.host.folder.runDir, signal);
   }
 
   restart(signal: AbortSignal): Promise<void> {

@@ -1,9 +1,9 @@
-import { userInfo } from 'node:os';
 import { join } from 'node:path';
 
 import { daosInit } from '@daos/client';
-import { AccessKeys, lookUpUser, type AccessKey, type Credentials, type Identity } from '@daos/s3/keys';
+import { AccessKeys, type AccessKey, type Credentials } from '@daos/s3/keys';
 
+import { ownIdentity } from '../account/account.js';
 import type { SystemFolder } from '../folder.js';
 import { POOL_LABEL } from '../local_system.js';
 import { readState, writeState } from '../state_file.js';
@@ -42,10 +42,4 @@ async function choose(keys: AccessKeys, chosen: Credentials, record: string): Pr
   if (present?.secret === chosen.secret) return present;
   if (present) await keys.revoke(chosen.id);
   return keys.create(identity, {}, chosen);
-}
-
-async function ownIdentity(): Promise<Identity> {
-  const identity = await lookUpUser(userInfo().username);
-  if (!identity) throw new Error('the S3 gateway needs a user that has a name on this host');
-  return identity;
 }

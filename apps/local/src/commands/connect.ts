@@ -1,12 +1,12 @@
 import { mkdirSync } from 'node:fs';
 import { access, constants } from 'node:fs/promises';
-import { userInfo } from 'node:os';
 import { join, resolve } from 'node:path';
 
-import { isDaosError } from '@daos/common';
+import { isDaosError, pause } from '@daos/common';
 import { errorMessage } from '@daos/gurt';
 
 import { readInvitation } from '../access/invitation.js';
+import { ownAccount } from '../account/account.js';
 import { reachAgent } from '../administrator.js';
 import { LocalAgent } from '../clients/agent.js';
 import { installedProgram } from '../clients/client_host.js';
@@ -18,6 +18,8 @@ import type { DirFlags } from './manage.js';
 import { checkMountFlags, type MountFlags } from './options.js';
 import { Service, printStep } from './service.js';
 import { writeEnvironment } from './shell.js';
+
+const RETRY_MS = 3000;
 
 /** `daos_local connect`: an agent and a mount for a system on another host. */
 export async function runConnect(file: string, flags: DirFlags & MountFlags): Promise<void> {
@@ -38,7 +40,7 @@ export async function runConnect(file: string, flags: DirFlags & MountFlags): Pr
     const agent = new LocalAgent(host);
     await agent.untilReady(service.signal);
     service.add(agent);
-    await Promise.race([checkAccess(folder, server, service.signal), service.interrupted]);
+    await Promise.race([awaitServer(folder, server, service.signal), service.interrupted]);
     service.signal.throwIfAborted();
     await service.mount(host, flags);
     if (flags.mount !== undefined) await access(flags.mount, constants.W_OK).catch(adviseOwnDirectory);
@@ -47,20 +49,27 @@ export async function runConnect(file: string, flags: DirFlags & MountFlags): Pr
   await service.run(start).finally(() => lock.release());
 }
 
-async function checkAccess(folder: SystemFolder, server: string, signal: AbortSignal): Promise<void> {
-  try {
-    await using daos = await reachAgent(folder.runDir, signal);
-    await daos.poolConnect(POOL_LABEL, { mode: 'ro', signal });
-  } catch (cause) {
-    const { username } = userInfo();
-    if (isDaosError(cause, 'NO_PERM'))
-      throw new Error(`user ${username} has no access: run "daos_local invite FILE --user ${username}" on the server`, { cause });
-    const remedy = 'check that it runs with --listen, that no firewall blocks its ports, and that the invitation is current';
-    throw new Error(`cannot reach the system at ${server}: ${remedy} (${errorMessage(cause)})`, { cause });
+/** Waits as long as it takes, as a hard NFS mount does. Throws what waiting cannot cure. */
+async function awaitServer(folder: SystemFolder, server: string, signal: AbortSignal): Promise<void> {
+  for (let isFirst = true; !signal.aborted; isFirst = false) {
+    try {
+      await using daos = await reachAgent(folder.runDir, signal);
+      await daos.poolConnect(POOL_LABEL, { mode: 'ro', signal });
+      return;
+    } catch (cause) {
+      const { user } = await ownAccount();
+      if (isDaosError(cause, 'NO_PERM'))
+        throw new Error(`user ${user} has no access: run "daos_local invite FILE --user ${user}" on the server`, { cause });
+      if (isDaosError(cause, 'BAD_CERT', 'CONTROL_INCOMPAT'))
+        throw new Error(`cannot use the system at ${server}: check that the invitation is current (${errorMessage(cause)})`, { cause });
+      const remedy = 'check that it runs with --listen at that address, and that no firewall blocks its ports';
+      if (isFirst && !signal.aborted) printStep(`waiting for the system at ${server}: ${remedy} (${errorMessage(cause)})`);
+    }
+    await pause(RETRY_MS, signal);
   }
 }
 
-function adviseOwnDirectory(): void {
-  const command = `daos filesystem mkdir daos://${POOL_LABEL}/${CONTAINER_LABEL}/${userInfo().username}`;
+async function adviseOwnDirectory(): Promise<void> {
+  const command = `daos filesystem mkdir daos://${POOL_LABEL}/${CONTAINER_LABEL}/${(await ownAccount()).user}`;
   printStep(`its root belongs to another user ID; for a directory that you can write to, run: ${command}`);
 }

@@ -18,11 +18,14 @@ const PREFIX = 'DAOS_LOCAL_';
 /** It has no option, because other users can read a command line. */
 export const SECRET_VARIABLE = `${PREFIX}SECRET_KEY`;
 const SECRET_FILE_BYTES_MAX = 4096;
+/** A smaller size is a number that lacks its unit. */
+const SIZE_MIN = 10n ** 6n;
 const SIZE_MAX = 10n ** 15n;
 
 export interface MountFlags {
   readonly mount?: string;
   readonly async?: boolean;
+  readonly multiUser?: boolean;
 }
 
 export interface StartFlags
@@ -53,10 +56,15 @@ export function providerOption(): Option {
   return option('--provider <name>', 'fabric provider: ofi+tcp (sockets, the default) or libfabric+tcp');
 }
 
-export function mountOptions(): Option[] {
+export function connectOptions(): Option[] {
+  return [dirOption(), ...mountOptions()];
+}
+
+function mountOptions(): Option[] {
   return [
     option('--mount <directory>', 'mount the container there while this command runs').argParser(absolute),
     option('--async', 'with --mount: files are durable at fsync and unmount rather than at close, as on a local disk'),
+    option('--multi-user', 'with --mount: admit all accounts of this host, as far as file modes allow'),
   ];
 }
 
@@ -98,6 +106,8 @@ function gatewayOptions(): Option[] {
     option('--ignore-public-acls', 'accept ACLs such as public-read, but let only bucket policies grant access'),
     option('--cors-origin <origins>', 'let pages of these origins, or "*", use buckets without CORS rules').argParser(listOf(checkOrigin)),
     option('--domain <names>', 'also accept BUCKET.NAME as the host').argParser(listOf()),
+    option('--access-log <file>', 'append one line of JSON per request and expired key').argParser(parseLogFile),
+    option('--metrics <address>', "serve the gateway's Prometheus metrics at /metrics; an address as for --s3").argParser(parseEndpoint),
   ].map((each) => each.helpGroup('With --s3:'));
 }
 
@@ -105,7 +115,9 @@ function gatewayOptions(): Option[] {
 export function normalizeVariables(env: NodeJS.ProcessEnv): string[] {
   const options = new Map(startOptions().map((each) => [each.envVar, each]));
   const given = Object.entries(env).filter(([name]) => name.startsWith(PREFIX));
-  for (const [name, value = ''] of given) {
+  for (const [name, line = ''] of given) {
+    // A shell keeps the carriage returns of a file with CRLF line endings.
+    const value = (env[name] = line.replace(/[\r\n]+$/, ''));
     const isSwitch = options.get(name)?.isBoolean();
     if (value === '' || (isSwitch && /^(0|false|no|off)$/i.test(value))) Reflect.deleteProperty(env, name);
     else if (isSwitch && !/^(1|true|yes|on)$/i.test(value)) throw new Error(`${name}=${JSON.stringify(value)}: expected true or false`);
@@ -113,7 +125,8 @@ export function normalizeVariables(env: NodeJS.ProcessEnv): string[] {
   return given.map(([name]) => name).filter((name) => !options.has(name) && name !== SECRET_VARIABLE);
 }
 
-export function checkMountFlags({ mount, async }: MountFlags): void {
+export function checkMountFlags({ mount, async, multiUser }: MountFlags): void {
+  if (multiUser && mount === undefined) throw new Error('--multi-user is an option of the mount: add --mount DIRECTORY, or omit it');
   if (async && mount === undefined) throw new Error('--async is an option of the mount: add --mount DIRECTORY, or omit --async');
 }
 
@@ -143,7 +156,13 @@ export function parseCapacity(text: string): bigint {
   const bytes = parseSize(text);
   if (bytes === undefined) throw new InvalidArgumentError(sizeComplaint(text));
   if (bytes === 0n || bytes > SIZE_MAX) throw new InvalidArgumentError('the size must be larger than zero, and at most 1 PB');
+  if (bytes < SIZE_MIN) throw new InvalidArgumentError(`that is ${bytes} bytes: give at least 1MB, with a unit, such as 100GB`);
   return bytes;
+}
+
+function parseLogFile(text: string): string {
+  if (text === '-') throw new InvalidArgumentError('Expected a file: the gateway does not share the standard output of daos_local.');
+  return absolute(text);
 }
 
 function parseDisks(text: string, earlier: readonly string[] = []): string[] {

@@ -3,6 +3,7 @@ import { once } from 'node:events';
 import { errorMessage, steadyOutput } from '@daos/gurt';
 
 import type { ClientHost } from '../clients/client_host.js';
+import { probePool, probeServer, problemOf, type Probe } from '../clients/probes.js';
 import { Supervisor, type Restartable } from '../clients/supervisor.js';
 import type { LockHandler } from '../folder_lock.js';
 import { CONTAINER_LABEL, type LocalSystem } from '../local_system.js';
@@ -11,13 +12,15 @@ import type { MountFlags } from './options.js';
 
 const EXIT_INTERRUPTED = 130;
 
-/** The reply to the requests `status` and `stop`. */
+/** The reply to the requests `status`, `check` and `stop`. */
 export interface ServiceStatus {
   readonly state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
   readonly pid: number;
-  readonly addresses: Readonly<Partial<Record<'network' | 'mount' | 's3' | 'console', string>>>;
-  /** The pid is null for one that is down. */
-  readonly processes: readonly { readonly name: string; readonly pid: number | null }[];
+  readonly addresses: Readonly<Partial<Record<'network' | 'mount' | 's3' | 'metrics' | 'console', string>>>;
+  /** Why other hosts cannot connect. */
+  readonly network_problem?: string | undefined;
+  /** The pid is null for one that is down. `check` adds why one that runs does not serve. */
+  readonly processes: readonly { readonly name: string; readonly pid: number | null; readonly problem?: string | undefined }[];
 }
 
 export function printStep(step: string): void {
@@ -46,11 +49,30 @@ export class Service {
       this.controller.abort();
       await this.running?.catch(() => undefined);
     }
+    const problems = request === 'check' && this.state === 'running' ? await this.check() : undefined;
     const all = [...(this.system?.processes() ?? []), ...this.parts.map((part) => part.process)];
-    const processes = all.map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null }));
-    processes.push(...this.omitted.map((name) => ({ name, pid: null })));
-    return JSON.stringify({ state: this.state, pid: process.pid, addresses: this.addresses, processes } satisfies ServiceStatus);
+    const processes = [
+      ...all.map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null, problem: problems?.get(name) })),
+      ...this.omitted.map((name) => ({ name, pid: null })),
+    ];
+    const { address: network, problem: network_problem } = this.system?.relay ?? {};
+    const addresses = { ...(network !== undefined && { network }), ...this.addresses };
+    return JSON.stringify({ state: this.state, pid: process.pid, addresses, network_problem, processes } satisfies ServiceStatus);
   };
+
+  /** By process name. The probes run here because a mount and a pool may admit only this account. */
+  private async check(): Promise<Map<string, string | undefined>> {
+    const { system, parts } = this;
+    const probes = new Map<string, Probe>(parts.map((part) => [part.process.name, async (signal) => part.check?.(signal)]));
+    if (system) {
+      for (const { name } of system.processes()) {
+        const [program, index = 0] = name.split('.');
+        if (program === 'daos_agent') probes.set(name, (signal) => probePool(system.agentDir, signal));
+        else probes.set(name, (signal) => probeServer(system.controlConfig, Number(index), signal));
+      }
+    }
+    return new Map(await Promise.all([...probes].map(async ([name, probe]) => [name, await problemOf(probe)] as const)));
+  }
 
   /** Parts stop in the reverse order. */
   add(part: Restartable): void {
@@ -64,9 +86,9 @@ export class Service {
     printStep(`WARNING: running without ${name} until the next start: ${errorMessage(error)}`);
   }
 
-  async mount(host: ClientHost, { mount: directory, async }: MountFlags): Promise<void> {
+  async mount(host: ClientHost, { mount: directory, async, multiUser }: MountFlags): Promise<void> {
     if (directory === undefined) return;
-    const mount = await LocalMount.start(host, directory, { async, onStep: printStep, signal: this.signal });
+    const mount = await LocalMount.start(host, directory, { async, multiUser, onStep: printStep, signal: this.signal });
     this.add(mount);
     this.addresses.mount = mount.directory;
     process.stdout.write(`Container ${CONTAINER_LABEL} is mounted at ${mount.directory}\n`);

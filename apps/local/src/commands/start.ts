@@ -22,6 +22,7 @@ export async function runStart(flags: StartFlags): Promise<void> {
     disks,
     secure: !insecure,
     growsWithDisk: true,
+    takesOver: true,
     onStep: printStep,
     onRequest: service.onRequest,
   });
@@ -39,7 +40,6 @@ export async function runStart(flags: StartFlags): Promise<void> {
   const start = async (): Promise<string> => {
     if (insecure) printStep('WARNING: with --insecure, every account of this host can administer the system');
     await system.start();
-    if (flags.listen !== undefined) service.addresses.network = folder.network.address;
     // a script that waits for "ready" and then writes to the directory must not get below the mount
     await service.mount(system, flags).catch(omitIfDegraded('dfuse'));
     if (flags.s3 !== undefined) await serveS3(service, system, flags.s3, { ...flags, credentials }).catch(omitIfDegraded('daos_s3'));
@@ -56,7 +56,9 @@ export async function runStart(flags: StartFlags): Promise<void> {
       `DAOS system ready in ${seconds} s: pool ${POOL_LABEL}, container ${CONTAINER_LABEL}, data in ${places.join(', ')}`,
       ...(webConsole ? [`Web console: ${webConsole.loginUrl}`] : []),
       await writeEnvironment(folder, { hasS3: flags.s3 !== undefined }),
-      ...(flags.listen === undefined ? [] : [`Listening on ${folder.network.address}; to admit another host, run: daos_local invite FILE`]),
+      ...(flags.listen === undefined
+        ? []
+        : [`Listening on ${system.relay?.address ?? flags.listen}; to admit another host, run: daos_local invite FILE`]),
       'Try in another shell, from this directory:',
       ...firstCommands(folder).map((line) => `  ${line}`),
       'Ctrl-C stops it; the data stays for the next start.\n',
@@ -79,6 +81,7 @@ async function serveS3(service: Service, system: LocalSystem, endpoint: string, 
   const gateway = await LocalGateway.start(system, Number(port), {}, { ...options, host, onStep: printStep, signal: service.signal });
   service.add(gateway);
   service.addresses.s3 = gateway.url;
+  if (gateway.metricsUrl !== undefined) service.addresses.metrics = gateway.metricsUrl;
   const scope = new URL(gateway.url).hostname === host ? '' : ` (listening on ${host})`;
   process.stdout.write(`S3 is served at ${gateway.url}${scope}; for its credentials run: . ${shellWord(gateway.envFile)}\n`);
 }

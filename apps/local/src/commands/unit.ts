@@ -1,24 +1,27 @@
-import { userInfo } from 'node:os';
 import { resolve } from 'node:path';
 
+import { readInvitation } from '../access/invitation.js';
+import { ownAccount } from '../account/account.js';
 import { installedProgram } from '../clients/client_host.js';
 import { absentMount, placeOf } from '../disks/paths.js';
 import { readRecord } from '../disks/record.js';
-import { SECRET_VARIABLE, checkStartFlags, startOptions, takeCredentials, type StartFlags } from './options.js';
+import { SECRET_VARIABLE, checkStartFlags, connectOptions, startOptions, takeCredentials, type StartFlags } from './options.js';
 
 /** `daos_local unit`. */
-export function runUnit(flags: StartFlags): void {
+export async function runUnit({ connect, ...flags }: StartFlags & { readonly connect?: string }): Promise<void> {
+  if (connect !== undefined) checkConnect(connect, flags);
   checkStartFlags(flags);
   if (SECRET_VARIABLE in process.env) throw new Error(`every user can read a unit: use --secret-key-file instead of ${SECRET_VARIABLE}`);
   takeCredentials(flags, process.env);
   const dir = resolve(flags.dir);
-  const command = installedProgram('local', 'daos_local', 'start', ...argumentsOf({ ...flags, dir }));
+  const [name, verb] = connect === undefined ? ['daos_local', ['start']] : ['daos_connect', ['connect', resolve(connect)]];
+  const command = installedProgram('local', 'daos_local', ...verb, ...argumentsOf({ ...flags, dir }));
   if (command[1]?.includes('/_npx/')) {
     process.stderr.write('WARNING: the unit refers to the cache of npx; to keep the programs, install them with "npm install --global"\n');
   }
-  process.stdout.write(`# Save as /etc/systemd/system/daos_local.service, then: systemctl enable --now daos_local
+  process.stdout.write(`# Save as /etc/systemd/system/${name}.service, then: systemctl enable --now ${name}
 [Unit]
-Description=DAOS on one host
+Description=${connect === undefined ? 'DAOS on one host' : 'DAOS client of another host'}
 Wants=network-online.target
 After=network-online.target
 RequiresMountsFor=${quoted(dir)}
@@ -26,7 +29,7 @@ ${storageDependencies(dir, flags.disk).join('\n')}
 
 [Service]
 Type=exec
-User=${userInfo().username}
+User=${(await ownAccount()).user}
 ExecStart=${command.map((word) => quoted(word.replaceAll('$', '$$$$'))).join(' ')}
 # daos_local stops its processes in order, and restarts those that are killed.
 KillMode=mixed
@@ -54,6 +57,13 @@ function storageDependencies(dir: string, given: readonly string[] | undefined):
 function mountUnitOf(mountPoint: string): string {
   const escaped = mountPoint.slice(1).replace(/^\.|[^\w:./]/gu, (char) => Buffer.from(char).toString('hex').replace(/../g, '\\x$&'));
   return `${escaped.replaceAll('/', '-') || '-'}.mount`;
+}
+
+function checkConnect(invitation: string, flags: StartFlags): void {
+  const known = connectOptions().map((option) => option.name());
+  const other = startOptions().find((option) => option.attributeName() in flags && !known.includes(option.name()));
+  if (other) throw new Error(`--${other.name()} (${other.envVar}) is not an option of "connect": omit it, or omit --connect`);
+  readInvitation(invitation);
 }
 
 function argumentsOf(flags: StartFlags): string[] {
