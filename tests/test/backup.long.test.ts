@@ -399,3 +399,37 @@ it('a restore refuses an erasure code that has more shards than there are target
     await site.daos.close().finally(() => site.temp.remove());
   }
 }, 300_000);
+
+it('a clone has every snapshot of its source, with the same or more redundancy, and leaves no hold', async () => {
+  const site = await startSite(2, 1);
+  const names = ['empty', 'first', 'unchanged', 'second'];
+  const historyOf = async (container: Container): Promise<unknown[]> => {
+    const states: unknown[] = [(await container.snapshots()).map(({ name, holds }) => [name, holds])];
+    for (const name of [...names, undefined]) states.push(await dumpFiles(container, name));
+    const [table, tx] = [await container.kv('table'), container.txOpenSnap(await container.findSnapshot('first'))];
+    return [...states, await table.get('key', { tx }), await table.get('key')];
+  };
+  try {
+    const expected = await using(site, 'home', async (home) => {
+      await using dfs = await dfsMount(home);
+      await home.createSnapshot({ name: 'empty' });
+      const table = await home.kv('table');
+      await table.put('key', 'value');
+      await dfs.mkdir('/directory');
+      for (const name of ['same', 'rewritten', 'removed']) await dfs.writeFile(`/directory/${name}`, Buffer.alloc(2 * MIB, name));
+      for (const name of ['first', 'unchanged']) await home.createSnapshot({ name });
+      await table.remove('key');
+      await dfs.writeFile('/directory/rewritten', Buffer.from('short'));
+      await dfs.rename('/directory/same', '/directory/removed');
+      await home.createSnapshot({ name: 'second' });
+      await dfs.rename('/directory', '/renamed');
+      return await historyOf(home);
+    });
+    for (const factor of [0, 1]) {
+      await done(site, `container clone -S /tank/home -D /tank/copy${factor} --with-snapshots --properties rd_fac:${factor},rd_lvl:rank`);
+      for (const label of ['home', `copy${factor}`]) expect(await using(site, label, historyOf)).toEqual(expected);
+    }
+  } finally {
+    await site.daos.close().finally(() => site.temp.remove());
+  }
+}, 300_000);
