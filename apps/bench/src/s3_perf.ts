@@ -5,14 +5,13 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { isInstalled } from './measure/program.js';
 import { terminalTable } from './measure/table.js';
-import { SERVERS } from './s3/servers.js';
+import { SERVERS, type Layout } from './s3/servers.js';
 import { IN_FLIGHT, runWorkloads, warmUp, withServer } from './s3/workloads.js';
 
-interface S3PerfOptions {
+interface S3PerfOptions extends Layout {
   readonly servers: readonly string[];
   readonly small: number;
   readonly large: number;
-  readonly targets: number;
   readonly dir: string;
   readonly json?: boolean;
 }
@@ -26,15 +25,22 @@ export async function main(argv: readonly string[]): Promise<void> {
     .addOption(new Option('--servers <names...>', 'servers to measure').choices(names).default(names))
     .option('--small <count>', 'objects of 4 KiB, which are also listed', count, 10_000)
     .option('--large <count>', 'objects of 16 MiB', count, 96)
-    .option('--targets <n>', 'number of targets of the DAOS engine', count, 2)
+    .option('--targets <n>', 'number of targets of each DAOS engine; default: as daos_local', count)
+    .option('--disks <n>', 'DAOS and MinIO store redundantly on this many directories', unsignedOption(InvalidArgumentError, 2))
+    .option('--erasure-code', 'with --disks: DAOS uses parity, as MinIO does, instead of replicas')
     .option('-D, --dir <dir>', "directory for the servers' storage", tmpdir())
     .option('--json', 'print one JSON object per server')
     .parse([...argv])
     .opts<S3PerfOptions>();
+  if (options.erasureCode && options.disks === undefined) throw new Error('--erasure-code needs --disks');
   const rows: Record<string, string | number>[] = [];
   for (const [server, kind] of Object.entries(SERVERS).filter(([name]) => options.servers.includes(name))) {
     if (kind.program !== undefined && !isInstalled(kind.program)) {
       process.stderr.write(`${server} is left out: ${kind.program} is not on the PATH\n`);
+      continue;
+    }
+    if (kind === SERVERS.seaweedfs && options.disks !== undefined) {
+      process.stderr.write(`${server} is left out: --disks does not apply to it\n`);
       continue;
     }
     try {

@@ -2,7 +2,7 @@
 import { spawn } from 'node:child_process';
 import { randomBytes } from 'node:crypto';
 import { once } from 'node:events';
-import { writeFile } from 'node:fs/promises';
+import { mkdir, writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { findFreePorts } from '@daos/gurt';
@@ -17,11 +17,20 @@ export interface RunningServer {
   stop(): Promise<void>;
 }
 
+export interface Layout {
+  /** Of each DAOS engine. Default: as `daos_local`. */
+  readonly targets?: number | undefined;
+  /** Directories across which the data is redundant. Default: one copy. */
+  readonly disks?: number | undefined;
+  /** Of DAOS. MinIO always uses one on several directories. */
+  readonly erasureCode?: boolean | undefined;
+}
+
 export interface ServerKind {
   readonly program?: string;
   /** Whether an acknowledged PUT survives a power failure. */
   readonly flushes: string;
-  start(dir: string, targets: number): Promise<RunningServer>;
+  start(dir: string, layout: Layout): Promise<RunningServer>;
 }
 
 export const SERVERS: Readonly<Record<'daos' | 'minio' | 'seaweedfs', ServerKind>> = {
@@ -30,8 +39,12 @@ export const SERVERS: Readonly<Record<'daos' | 'minio' | 'seaweedfs', ServerKind
   seaweedfs: { program: 'weed', flushes: 'no', start: startSeaweed },
 };
 
-async function startDaos(dir: string, targets: number): Promise<RunningServer> {
-  const system = new LocalSystem({ dir, targets, size: POOL_BYTES });
+async function startDaos(dir: string, { targets, disks, erasureCode }: Layout): Promise<RunningServer> {
+  const storage =
+    disks === undefined
+      ? { size: POOL_BYTES }
+      : { disks: await makeDisks(dir, disks), erasureCode, capacity: POOL_BYTES / 2n, growsWithDisk: true };
+  const system = new LocalSystem({ dir: join(dir, 'system'), targets, ...storage });
   try {
     await system.start();
     const gateway = await LocalGateway.start(system, 0);
@@ -46,10 +59,11 @@ async function startDaos(dir: string, targets: number): Promise<RunningServer> {
   }
 }
 
-async function startMinio(dir: string): Promise<RunningServer> {
+async function startMinio(dir: string, { disks = 1 }: Layout): Promise<RunningServer> {
   const [port, credentials] = [await findFreePorts(1), newCredentials()];
-  const args = ['server', '--quiet', '--address', `127.0.0.1:${port}`, join(dir, 'data')];
-  const env = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', MINIO_CALLHOME_ENABLE: 'off' };
+  const args = ['server', '--quiet', '--address', `127.0.0.1:${port}`, ...(await makeDisks(dir, disks))];
+  // Without MINIO_CI_CD, it refuses several directories on the root file system.
+  const env = { ...(disks > 1 && { MINIO_CI_CD: 'on' }), MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', MINIO_CALLHOME_ENABLE: 'off' };
   const stop = run('minio', args, dir, { ...env, MINIO_ROOT_USER: credentials.id, MINIO_ROOT_PASSWORD: credentials.secret });
   return { port, credentials, stop };
 }
@@ -73,6 +87,12 @@ async function startSeaweed(dir: string): Promise<RunningServer> {
     ...services.flatMap((service, i) => [`-${service}.port=${port + 2 * i}`, `-${service}.port.grpc=${port + 2 * i + 1}`]),
   ];
   return { port, credentials, stop: run('weed', args, dir, {}) };
+}
+
+async function makeDisks(dir: string, count: number): Promise<string[]> {
+  const disks = Array.from({ length: count }, (_, i) => join(dir, `disk${i}`));
+  for (const disk of disks) await mkdir(disk);
+  return disks;
 }
 
 function newCredentials(): Credentials {

@@ -5,7 +5,7 @@ import { errorMessage, pollUntil } from '@daos/gurt';
 import { measure } from '../measure/latency.js';
 import { inTemporaryDirectory } from '../measure/temporary.js';
 import { S3Client } from './client.js';
-import type { ServerKind } from './servers.js';
+import type { Layout, ServerKind } from './servers.js';
 
 export const IN_FLIGHT = 16;
 const BUCKET = 'bench';
@@ -67,11 +67,11 @@ async function createBucket(client: S3Client): Promise<void> {
 /** Runs a temporary server with one bucket. */
 export function withServer<T>(
   kind: ServerKind,
-  options: { dir: string; targets: number },
+  options: Layout & { readonly dir: string },
   work: (client: S3Client) => Promise<T>,
 ): Promise<T> {
   return inTemporaryDirectory(options.dir, async (dir) => {
-    const server = await kind.start(dir, options.targets);
+    const server = await kind.start(dir, options);
     const client = new S3Client(server.port, server.credentials);
     try {
       await createBucket(client);
