@@ -33,33 +33,12 @@ export async function createKey(temp: TempSystem, ...options: string[]): Promise
   return { id, secret };
 }
 
-/** A `daos_s3` on a free port, which ends with this process, and signed requests to it that no SDK would send. */
-export class TestGateway {
+/** Signed requests to a gateway on loopback, also such as no SDK would send. */
+export class S3Endpoint {
   constructor(
-    readonly child: ChildProcess,
     readonly url: string,
-    readonly metricsUrl: string,
     private readonly key: Credentials,
   ) {}
-
-  static async start(temp: TempSystem, key: Credentials, options: readonly string[] = [], nodeOptions = ''): Promise<TestGateway> {
-    const words = ['--pool', 'tank', '--listen', '127.0.0.1:0', '--metrics', '127.0.0.1:0', ...options];
-    const child = spawn(process.execPath, [join(WORKSPACE, 'apps/s3/bin/daos_s3.mjs'), ...words], {
-      env: { ...process.env, NODE_OPTIONS: nodeOptions, DAOS_PARENT_WATCH: '1', DAOS_AGENT_DRPC_DIR: temp.system.agentDir },
-      stdio: ['pipe', 'pipe', 'inherit'],
-    });
-    const [ready] = (await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])) as unknown[];
-    const [, url, metricsUrl] = /at (\S+), metrics at (\S+)/.exec(String(ready)) ?? [];
-    if (url === undefined || metricsUrl === undefined) throw new Error(`daos_s3 did not start: ${String(ready)}`);
-    return new TestGateway(child, url, metricsUrl, key);
-  }
-
-  /** Returns the exit status. */
-  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
-    if (this.child.signalCode !== null) return null;
-    this.child.kill(signal);
-    return ended(this.child);
-  }
 
   /** `line` is `METHOD PATH`. The caller writes the body. */
   begin(line: string, { headers, key = this.key, now }: RawOptions = {}): { outgoing: ClientRequest; signed: SignedRequest } {
@@ -80,6 +59,37 @@ export class TestGateway {
   async outcome(line: string, options: RawOptions = {}): Promise<string> {
     const { status, code } = await this.send(line, options);
     return code === undefined ? String(status) : `${status} ${code}`;
+  }
+}
+
+/** A `daos_s3` on a free port, which ends with this process. */
+export class TestGateway extends S3Endpoint {
+  constructor(
+    readonly child: ChildProcess,
+    url: string,
+    readonly metricsUrl: string,
+    key: Credentials,
+  ) {
+    super(url, key);
+  }
+
+  static async start(temp: TempSystem, key: Credentials, options: readonly string[] = [], nodeOptions = ''): Promise<TestGateway> {
+    const words = ['--pool', 'tank', '--listen', '127.0.0.1:0', '--metrics', '127.0.0.1:0', ...options];
+    const child = spawn(process.execPath, [join(WORKSPACE, 'apps/s3/bin/daos_s3.mjs'), ...words], {
+      env: { ...process.env, NODE_OPTIONS: nodeOptions, DAOS_PARENT_WATCH: '1', DAOS_AGENT_DRPC_DIR: temp.system.agentDir },
+      stdio: ['pipe', 'pipe', 'inherit'],
+    });
+    const [ready] = (await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])) as unknown[];
+    const [, url, metricsUrl] = /at (\S+), metrics at (\S+)/.exec(String(ready)) ?? [];
+    if (url === undefined || metricsUrl === undefined) throw new Error(`daos_s3 did not start: ${String(ready)}`);
+    return new TestGateway(child, url, metricsUrl, key);
+  }
+
+  /** Returns the exit status. */
+  async stop(signal: NodeJS.Signals = 'SIGTERM'): Promise<number | null> {
+    if (this.child.signalCode !== null) return null;
+    this.child.kill(signal);
+    return ended(this.child);
   }
 }
 

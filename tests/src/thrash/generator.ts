@@ -9,6 +9,8 @@ import { settingsOf, type Configuration, type Plan, type PlannedStep } from './p
 const ROUNDS = 4;
 /** A round on one rank takes a third of the CPU time, and serves as well for the features of clients. */
 const RANKS = [1, 1, 1, 3, 3, 4];
+const DISKS = [2, 2, 3, 3, 3, 4, 4, 5];
+const SEEDS_PER_DISK_HOST = 5;
 /** How many operations of each role a round may have. One without a fault excuses no error. */
 const COUNTS: readonly (readonly [Role, readonly number[]])[] = [
   ['owner', [2, 2, 3]],
@@ -37,7 +39,7 @@ export function generatePlan(seed: number, options: GeneratorOptions): Plan {
   const { providers, required = [], settings = [] } = options;
   const random = seededRandom(seed);
   for (let tried = 0; tried < CONFIGURATIONS_MAX; tried++) {
-    const configuration = configurationOf(random, providers);
+    const configuration = (seed + tried) % SEEDS_PER_DISK_HOST === 0 ? diskConfigurationOf(random) : configurationOf(random, providers);
     if (required.some((operation) => operation.applies?.(configuration) === false)) continue;
     if (!settings.every((setting) => settingsOf(configuration).includes(setting))) continue;
     return { seed, configuration, rounds: Array.from({ length: ROUNDS }, (_, i) => roundOf(random, configuration, i, options)) };
@@ -53,6 +55,7 @@ function configurationOf(random: Random, providers: readonly string[]): Configur
   // A new erasure-coded file needs three targets in service, also while a rank is excluded.
   const targets = redundancy === 'parity' ? 2 : pick(random, [1, 2, 2]);
   return {
+    hasDisks: false,
     ranks,
     hasServerPerRank: ranks === 3 && oneIn(3),
     hasSpareRank: ranks === 4 && !oneIn(3),
@@ -68,6 +71,23 @@ function configurationOf(random: Random, providers: readonly string[]): Configur
   };
 }
 
+function diskConfigurationOf(random: Random): Configuration {
+  const ranks = pick(random, DISKS);
+  return {
+    ...configurationOf(random, ['ofi+tcp']),
+    hasDisks: true,
+    ranks,
+    hasServerPerRank: true,
+    hasSpareRank: false,
+    targets: ranks === 2 ? 1 : pick(random, [1, 1, 2]),
+    devices: 1,
+    deviceClass: 'file',
+    redundancy: ranks < 4 ? 'replicas' : pick(random, ['replicas', 'parity', 'parity'] as const),
+    hasChecksums: true,
+    isPoolOld: false,
+  };
+}
+
 function roundOf(
   random: Random,
   configuration: Configuration,
@@ -78,12 +98,17 @@ function roundOf(
   const chosen = possible.filter((operation) => required.includes(operation) || (index === 0 && operation.isInFirstRound));
   const novelty = ({ name, isRisky }: Operation): number =>
     chosen.reduce((sum, other) => sum + (isRisky ? RISKY_WEIGHT : 1) / (1 + coverage.countOf(name, other.name)), 0);
+  const choose = (among: readonly Operation[]): void => {
+    const mayBreakDevice = !chosen.some(({ breaksDevice }) => breaksDevice);
+    const left = among.filter((one) => !chosen.includes(one) && (mayBreakDevice || !one.breaksDevice));
+    if (left.length === 0) return;
+    const candidates = Array.from({ length: CANDIDATES }, () => pick(random, left));
+    chosen.push(candidates.reduce((best, one) => (novelty(one) > novelty(best) ? one : best)));
+  };
+  if (configuration.hasDisks) choose(possible.filter(({ breaksDevice }) => breaksDevice));
   for (const [role, counts] of COUNTS) {
     for (let missing = pick(random, counts) - chosen.filter((one) => one.role === role).length; missing > 0; missing--) {
-      const mayBreakDevice = !chosen.some(({ breaksDevice }) => breaksDevice);
-      const left = possible.filter((one) => one.role === role && !chosen.includes(one) && (mayBreakDevice || !one.breaksDevice));
-      const candidates = Array.from({ length: CANDIDATES }, () => pick(random, left));
-      chosen.push(candidates.reduce((best, one) => (novelty(one) > novelty(best) ? one : best)));
+      choose(possible.filter((one) => one.role === role));
     }
   }
   return chosen.flatMap((operation) => stepsOf(random, operation)).sort((a, b) => a.atMs - b.atMs);

@@ -18,7 +18,8 @@ export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with 
 Runs users, commands and faults against each other on real systems, one for each seed. Needs root.
   --seed N        the first seed (default: random)
   --minutes M     begin no further round after this long (default: 10)
-  --with NAMES    put these operations into every round, and these settings, such as ranks=1, into every configuration
+  --with NAMES    put these operations into every round, and these settings, such as ranks=1, into every configuration;
+                  hasDisks selects the systems of "daos_local start --disk"
   --checkout DIR  test the programs of another built checkout
   --dir DIR       keep failures and the counts of pairs there (default: build/thrash)
   --replay PLAN   run the plan.json of a failure again

@@ -5,6 +5,8 @@ import { firstOfEachKind, type Violation } from './model/violation.js';
 const count = z.number().int().nonnegative();
 
 const CONFIGURATION = z.strictObject({
+  /** `daos_local start --disk` runs the system, with a disk for each rank. */
+  hasDisks: z.boolean().default(false),
   ranks: count.min(1),
   /** Otherwise one daos_server runs all engines. */
   hasServerPerRank: z.boolean(),

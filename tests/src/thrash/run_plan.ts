@@ -59,7 +59,7 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
       isBroken = true;
       world.report(error instanceof Violation ? error : new Violation('unexplained error', `${name}: ${String(error)}`));
     });
-    if (existsSync(world.servers.local.folder.logDir)) logs.check();
+    if (existsSync(world.servers.folder.logDir)) logs.check();
   };
   try {
     await phase('the start', async () => {
@@ -98,7 +98,7 @@ async function remove(world: World): Promise<void> {
 
 function keep(world: World, plan: Plan, dir: string): string {
   const kept = mkdtempSync(join(dir, `seed-${plan.seed}-`));
-  const { logDir } = world.servers.local.folder;
+  const { logDir } = world.servers.folder;
   if (existsSync(logDir)) cpSync(logDir, kept, { recursive: true });
   cpSync(join(world.dir, 'steps.log'), join(kept, 'steps.log'));
   writeFileSync(join(kept, 'plan.json'), JSON.stringify(plan, null, 1));

@@ -17,6 +17,7 @@ import { FILES, LOCK_FILE, bytesOf, treeOf, treeWith } from './model/files.js';
 import type { Snapshot } from './model/snapshots.js';
 import { Violation } from './model/violation.js';
 import type { Configuration } from './plan.js';
+import { DiskHost } from './system/disk_host.js';
 import { Interrupted } from './system/programs.js';
 import { Servers, type Device } from './system/servers.js';
 
@@ -60,7 +61,7 @@ export class World {
     const mount = (name: string, buffers: boolean): MountAccess => new MountAccess(name, programs, join(dir, name), buffers);
     this.mounts = [mount('mount', false), mount('asyncMount', true)];
     this.library = new ProgramAccess('library', programs, ['library', checkout]);
-    this.s3 = new S3Access(programs);
+    this.s3 = new S3Access(programs, configuration.hasDisks ? this.host.service : undefined);
     this.fileCommands = new CommandAccess(programs);
     this.needsUpgrade = configuration.isPoolOld;
   }
@@ -70,21 +71,25 @@ export class World {
     return [...this.mounts, this.library, this.s3];
   }
 
+  get host(): DiskHost {
+    assert(this.servers.deployment instanceof DiskHost, 'the configuration has disks');
+    return this.servers.deployment;
+  }
+
   get isClosed(): boolean {
     return this.stopped.signal.aborted;
   }
 
   /** For the thrasher's own bookkeeping. */
   get pool(): Pool {
-    assert(this.connected, 'the world has started');
+    if (!this.connected) throw new Error('the thrasher is not connected');
     return this.connected;
   }
 
   async start(hasOwnFileSystems: boolean): Promise<void> {
     const { servers, library } = this;
-    await servers.start(hasOwnFileSystems);
-    this.daos = await daosInit({ agentDir: servers.local.agentDir });
-    this.connected = await this.daos.poolConnect('tank', { reconnect: true });
+    await servers.deployment.start(hasOwnFileSystems);
+    await this.connect();
     await this.resetQuotas();
     await Promise.all(this.clients.map(async (client) => client.start?.()));
     const create = (path: string, data: Uint8Array): Promise<boolean> =>
@@ -94,6 +99,18 @@ export class World {
       await create(file.path, bytesOf(file, i + 1));
     }
     await create(LOCK_FILE, new Uint8Array(0));
+  }
+
+  /** Connects `pool`, unless it is connected. */
+  async connect(): Promise<void> {
+    this.daos ??= await daosInit({ agentDir: this.servers.folder.runDir });
+    this.connected ??= await this.daos.poolConnect('tank', { reconnect: true });
+  }
+
+  async disconnect(): Promise<void> {
+    const { daos } = this;
+    this.daos = this.connected = undefined;
+    await Promise.race([daos?.close().catch(() => undefined), sleep(POLL_MS)]);
   }
 
   async resetQuotas(): Promise<void> {
@@ -173,7 +190,7 @@ export class World {
 
   async close(): Promise<void> {
     this.stopped.abort();
-    await Promise.race([this.daos?.close().catch(() => undefined), sleep(POLL_MS)]);
+    await this.disconnect();
     await this.servers.close();
     for (const mount of this.mounts) mount.unmount();
   }

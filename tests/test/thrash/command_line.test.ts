@@ -31,6 +31,10 @@ it('generated plans can be replayed', () => {
   for (let seed = 0; seed < 50; seed++) expect(replayed(planOf(seed))).toEqual(planOf(seed));
 });
 
+it('a plan that does not mention disks has none', () => {
+  expect(replayed(JSON.parse(JSON.stringify(planOf(1)).replace('"hasDisks":false,', '')) as Plan)).toEqual(planOf(1));
+});
+
 it.each([
   [['mount'], 'refused', 'only plain'],
   [['staleDisk', 'missingDisk'], 'plain', 'only one'],

@@ -80,6 +80,15 @@ describe('plans', () => {
     expect(() => planWith('ranks=1,extend')).toThrow('no configuration supports extend, ranks=1');
   });
 
+  it('with hasDisks reach each layout, and do something to the disks in every round', () => {
+    const options = { ...parseOptions(['--with', 'hasDisks']), coverage: new Coverage(), providers: ['ofi+tcp'] };
+    const plans = Array.from({ length: 80 }, (_, seed) => generatePlan(seed, options));
+    const layouts = new Set(plans.map(({ configuration }) => `${configuration.ranks} ${configuration.redundancy}`));
+    expect([...layouts].sort()).toEqual(['2 replicas', '3 replicas', '4 parity', '4 replicas', '5 parity', '5 replicas']);
+    for (const steps of plans.flatMap(({ rounds }) => rounds))
+      expect(steps.some(({ operation }) => operationNamed(operation).breaksDevice)).toBe(true);
+  });
+
   it('are shortened to the steps that a failure needs', async () => {
     const plan = planOf(1);
     const needed = [plan.rounds[1]![0]!, plan.rounds[3]![2]!];

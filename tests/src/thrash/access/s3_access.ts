@@ -2,7 +2,8 @@ import type { ChildProcess } from 'node:child_process';
 
 import type { Credentials } from '@daos/s3/testing';
 
-import { TestGateway } from '../../s3.js';
+import type { LocalService } from '../../local/local_service.js';
+import { TestGateway, type RawOptions, type RawResponse } from '../../s3.js';
 import { isRunning, type Programs } from '../system/programs.js';
 import type { Access, Place, Write } from './access.js';
 
@@ -12,13 +13,21 @@ export class S3Access implements Access {
   private key: Credentials | undefined;
   private gateway: TestGateway | undefined;
 
-  constructor(private readonly programs: Programs) {}
+  /** With a `service`, it uses that one's gateway, and its first key. */
+  constructor(
+    private readonly programs: Programs,
+    private readonly service?: LocalService,
+  ) {}
 
   get process(): ChildProcess | undefined {
     return this.gateway?.child;
   }
 
   async start(): Promise<void> {
+    if (this.service) {
+      this.key ??= this.service.key;
+      return void (await this.send('HEAD /home'));
+    }
     if (isRunning(this.process)) return;
     if (!this.key) {
       const [id = '', secret = ''] = String(await this.programs.run('daos s3 create-key tank')).match(/(?<==)\w+/g) ?? [];
@@ -42,9 +51,19 @@ export class S3Access implements Access {
     await this.send(`DELETE /home/${path}`);
   }
 
+  private async request(line: string, options?: RawOptions): Promise<RawResponse> {
+    if (this.gateway && isRunning(this.process)) return this.gateway.send(line, options);
+    if (!this.service) throw new Error('it is not running');
+    return this.service
+      .s3(this.key)
+      .send(line, options)
+      .catch((cause: unknown) => {
+        throw new Error(`daos_local is not serving: ${String(cause)}`, { cause });
+      });
+  }
+
   private async send(line: string, body?: Buffer): Promise<Buffer | undefined> {
-    if (!this.gateway || !isRunning(this.process)) throw new Error('it is not running');
-    const response = await this.gateway.send(line, body && { body });
+    const response = await this.request(line, body && { body });
     if (response.code === 'NoSuchKey' && !body) return undefined;
     if (response.status < 300) return response.body;
     throw new Error(`status ${response.status} ${response.code}: ${/<Message>(.*?)<\//s.exec(String(response.body))?.[1]}`);

@@ -8,6 +8,7 @@ import { takeSnapshot } from '../operations/owner/snapshot.js';
 import { FileActions } from '../operations/users/file_actions.js';
 import { holdLock } from '../operations/users/lock.js';
 import type { World } from '../world.js';
+import { checkAllReported } from './status.js';
 
 const SNAPSHOTS_MAX = 4;
 
@@ -33,7 +34,9 @@ export async function checkData(world: World): Promise<void> {
 export async function checkService(world: World): Promise<void> {
   for (const client of world.clients) for (const file of HOT_FILES.slice(1, 2)) await new FileActions(world, client, file).write('replace');
   for (const mount of world.mounts) await world.attempt(`${mount.name} lock`, () => holdLock(world, mount, 0));
-  await world.attempt('status', () => world.run(`daos_local status --dir ${world.servers.local.folder.dir}`));
+  await world.attempt('status', () =>
+    world.configuration.hasDisks ? checkAllReported(world) : world.run(`daos_local status --dir ${world.servers.folder.dir}`),
+  );
   if (world.configuration.redundancy !== 'none') await world.attempt('check', () => world.run('daos container check tank home'));
 }
 

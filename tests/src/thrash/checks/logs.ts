@@ -2,12 +2,14 @@ import { execFileSync } from 'node:child_process';
 import { readFileSync, readdirSync } from 'node:fs';
 import { basename, join } from 'node:path';
 
+import { CRASH } from '../model/conditions.js';
 import { Violation } from '../model/violation.js';
 import type { World } from '../world.js';
 
 const ERROR = /^(\S+ )?(ERR|ERROR|CRIT|ALRT|EMRG)\b|^\w*Error\b/;
 const TIME = /\d{4}\/\d\d\/\d\d \d\d:\d\d:\d\d/;
-const KERNEL_BUG = /BUG:|WARNING:|Oops|segfault|traps:/;
+/** Not its lines about crashes, which do not say whose process it was: each parent of ours logs the signal. */
+const KERNEL_BUG = /BUG:|WARNING:|Oops/;
 /** An error is logged when its call gives up, which can be this long after its cause. */
 const DELAY_MS = 10_000;
 const SECOND_MS = 1000;
@@ -24,12 +26,12 @@ export class Logs {
 
   check(): void {
     const { world } = this;
-    const { logDir } = world.servers.local.folder;
+    const { logDir } = world.servers.folder;
     for (const name of readdirSync(logDir)) {
       const lines = readFileSync(join(logDir, name), 'utf8').split('\n').slice(0, -1);
       this.judge(
         name,
-        lines.slice(this.linesRead.get(name)).filter((line) => ERROR.test(line)),
+        lines.slice(this.linesRead.get(name)).filter((line) => ERROR.test(line) || CRASH.test(line)),
       );
       this.linesRead.set(name, lines.length);
     }

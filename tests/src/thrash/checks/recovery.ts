@@ -3,8 +3,11 @@ import { errorMessage } from '@daos/gurt';
 import { Violation } from '../model/violation.js';
 import { returnToService } from '../system/repair.js';
 import type { World } from '../world.js';
+import { STATUS_PAUSE_MS, statusText } from './status.js';
 
 const RECOVERY_MS_MAX = 180_000;
+/** A disk that works returns by itself, so the advice of `status` is followed only when it has stood this long. */
+const PATIENCE_MS = 75_000;
 const REPEAT_MS = 8000;
 /** Advice that fails so often with the same error is wrong. */
 const FAILURES_MAX = 6;
@@ -18,11 +21,13 @@ export class Recovery {
   private readonly lastRunMs = new Map<string, number>();
   private readonly failures: string[] = [];
   private unreportedPolls = 0;
+  private advice: { readonly command: string | null; readonly sinceMs: number } | undefined;
 
   constructor(private readonly world: World) {}
 
   /** Resolves when the system is healthy and `isQuiet`. */
   async run(isQuiet: () => boolean): Promise<void> {
+    while (this.world.configuration.hasDisks && this.world.host.isAttended) await this.world.sleep(STATUS_PAUSE_MS);
     const attempt = async (): Promise<void> => {
       const wasQuiet = isQuiet();
       await this.advance();
@@ -36,7 +41,8 @@ export class Recovery {
   /** Takes the next step, and throws what is still wrong. */
   private async advance(): Promise<void> {
     const { servers, clients } = this.world;
-    servers.restartDead();
+    await servers.deployment.restartDead();
+    if (this.world.configuration.hasDisks) await this.advanceDisks();
     const absent = await servers.absentRanks();
     if (absent.length > 0) return this.follow(`dmg system start --ranks=${absent}`, 'a rank has not joined');
     const faulty = (await servers.devices()).find(({ isFaulty }) => isFaulty);
@@ -57,6 +63,21 @@ export class Recovery {
     else if (first) return this.follow(first.command, report);
     if (faulty) throw new Error(`device ${faulty.uuid} was faulty`);
     await Promise.all(clients.map(async (client) => client.start?.()));
+  }
+
+  /** Disks get only the commands of `daos_local`. */
+  private async advanceDisks(): Promise<void> {
+    const { world } = this;
+    const { host } = world;
+    await world.sleep(STATUS_PAUSE_MS);
+    await world.connect();
+    if (host.pendingChange !== undefined) await world.run(host.pendingChange);
+    host.pendingChange = undefined;
+    const status = await host.service.status();
+    if (this.advice?.command !== status.next) this.advice = { command: status.next, sinceMs: world.nowMs() };
+    if (status.failures_tolerated > 0 && status.disks.every(({ state }) => state === 'ok')) return;
+    if (status.next !== null && world.nowMs() > this.advice.sinceMs + PATIENCE_MS) await this.follow(status.next, statusText(status));
+    throw new Error(statusText(status));
   }
 
   private failed(error: string, problem: string): void {

@@ -8,13 +8,15 @@ export interface Condition {
 
 export const NO_SPACE = /NOSPACE|ENOSPC|no space|InsufficientStorage|StorageFull/i;
 const FILE_CALL = /\w+ (read|replace|overwrite|truncate|remove|hold) /;
-const UNAVAILABLE = /DER_(?!INVAL|NO_PERM|EXIST|PROTO|MISC)|\bE(IO|TIMEDOUT|HOSTUNREACH|AGAIN|BUSY|STALE)\b|error -116|status 503/;
+const UNAVAILABLE =
+  /DER_(?!INVAL|NO_PERM|EXIST|PROTO|MISC)|\bE(IO|TIMEDOUT|HOSTUNREACH|AGAIN|BUSY|STALE)\b|error -116|status 503|daos_local is not serving/;
 /** Any error of a command or a log. A call on a file has to say that storage is unavailable, and not blame its caller. */
 export const SERVER_FAULT = new RegExp(`^(?!${FILE_CALL.source})|${UNAVAILABLE.source}`);
 /** A buffered change reports its error later, and a client takes a moment to notice that a fault has ended. */
 const AFTERMATH_MS = 5000;
+export const CRASH = /SIG(SEGV|ABRT|BUS|ILL|FPE|TRAP)/;
 /** Nothing explains these. */
-const BUG = /AssertionError|TypeError|RangeError|ReferenceError|SystemError|SIGSEGV|SIGABRT|SIGBUS/;
+const BUG = new RegExp(`AssertionError|TypeError|RangeError|ReferenceError|SystemError|${CRASH.source}`);
 
 export class Conditions {
   private readonly all: Condition[] = [];

@@ -4,9 +4,12 @@ import { replaceDisk } from './administrator/replace_disk.js';
 import { resize } from './administrator/resize.js';
 import { restartRank } from './administrator/restart_rank.js';
 import { upgrade } from './administrator/upgrade.js';
+import { diskChanges } from './disks/changes.js';
+import { diskLosses } from './disks/losses.js';
 import { deviceFaults } from './faults/devices.js';
-import { fullDisk } from './faults/full_disk.js';
+import { diskFills, fullDisk } from './faults/full_disk.js';
 import { fullPool } from './faults/full_pool.js';
+import { hungGateway } from './faults/hung_gateway.js';
 import { killHost } from './faults/kill_host.js';
 import { processFaults } from './faults/processes.js';
 import { tightQuota } from './faults/quota.js';
@@ -23,9 +26,15 @@ import { openFile } from './users/open_file.js';
 export const OPERATIONS: readonly Operation[] = [
   ...[...interfaces, openFile, lock, dataSet],
   ...[snapshot, rollback, increment, clone],
-  ...[resize, extend, drain, exclude, upgrade, replaceDisk, restartRank],
-  ...[...processFaults, killHost, ...deviceFaults, fullDisk, fullPool, tightQuota],
+  ...[resize, ...[extend, drain, exclude, upgrade, replaceDisk, restartRank].map(ofCluster)],
+  ...[...processFaults, killHost, ...[...deviceFaults, fullDisk].map(ofCluster), fullPool, tightQuota],
+  ...[...diskLosses, ...diskChanges, diskFills, hungGateway],
 ];
+
+/** With disks, `daos_local` manages the ranks and devices. */
+function ofCluster(operation: Operation): Operation {
+  return { ...operation, applies: (configuration) => !configuration.hasDisks && operation.applies?.(configuration) !== false };
+}
 
 export function operationNamed(name: string): Operation {
   const found = OPERATIONS.find((operation) => operation.name === name);

@@ -3,6 +3,7 @@ import { join } from 'node:path';
 
 import { LoopDevice } from '@daos/gurt/testing';
 
+import { Drive } from '../../local/drive.js';
 import type { Configuration } from '../plan.js';
 import { runTool } from './host.js';
 
@@ -10,7 +11,6 @@ const MIB = 2 ** 20;
 const DEVICE_GIB = 1;
 /** It can be formatted, but holds no shard. */
 const SMALL_DEVICE_BYTES = 48 * MIB;
-const FILE_SYSTEM_BYTES = 6 * 1024 * MIB;
 
 /** A directory, or a block device. */
 export type Disk = string | LoopDevice;
@@ -87,16 +87,19 @@ export class Disks {
     return typeof disk === 'string' ? path : this.attach(path);
   }
 
+  newDrive(original?: Drive): Drive {
+    const drive = new Drive(this.newPath(), original);
+    this.loops.push(drive.device);
+    return drive;
+  }
+
   mountFileSystem(directory: string): void {
-    const { path } = this.attach(this.newPath(), FILE_SYSTEM_BYTES);
-    runTool('mkfs.ext4', '-q', '-m0', '-N4096', '-Elazy_journal_init=1', path);
-    mkdirSync(directory, { recursive: true });
-    runTool('mount', path, directory);
+    this.newDrive().mount(directory);
     this.mounted.push(directory);
     rmSync(join(directory, 'lost+found'), { recursive: true });
   }
 
-  private newPath(): string {
+  newPath(): string {
     return join(this.dir, `disk${this.made++}`);
   }
 

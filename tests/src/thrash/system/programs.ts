@@ -1,6 +1,6 @@
 import { spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
-import { openSync, closeSync } from 'node:fs';
+import { appendFileSync, openSync, closeSync } from 'node:fs';
 import { join } from 'node:path';
 import { buffer, text } from 'node:stream/consumers';
 
@@ -61,8 +61,17 @@ export class Programs {
     });
   }
 
+  /** For the check of the logs, which finds crashes there. */
+  logEnd(line: string): void {
+    appendFileSync(join(this.paths.logDir, 'ended.log'), `${line}\n`);
+  }
+
   close(): void {
     this.isClosed = true;
+    this.killAll();
+  }
+
+  killAll(): void {
     for (const child of this.children) child.kill('SIGKILL');
   }
 
@@ -70,7 +79,10 @@ export class Programs {
     if (this.isClosed) throw new Error('the run has ended');
     const child = start();
     this.children.add(child);
-    return child.once('exit', () => this.children.delete(child));
+    return child.once('exit', (_, signal) => {
+      this.children.delete(child);
+      if (signal && !this.isClosed) this.logEnd(`${child.spawnargs.join(' ')} ended with ${signal}`);
+    });
   }
 }
 

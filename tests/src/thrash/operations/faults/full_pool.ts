@@ -30,7 +30,7 @@ export const fullPool: Operation = {
       await step.linger();
     } finally {
       await world.eventually(DESTROY_MS_MAX, async () => {
-        if ((await pool.contList()).some((one) => one.label === label)) await pool.contDestroy(label, { force: true });
+        if ((await world.pool.contList()).some((one) => one.label === label)) await world.pool.contDestroy(label, { force: true });
       });
     }
   },

@@ -1,7 +1,7 @@
 import { SERVER_FAULT } from '../../model/conditions.js';
 import type { Operation } from '../operation.js';
 
-/** Kills one or two servers with their engines. */
+/** Kills one or two servers with their engines; with disks, all of `daos_local`. */
 export const killHost: Operation = {
   name: 'killHost',
   role: 'fault',
@@ -10,8 +10,8 @@ export const killHost: Operation = {
     world.conditions.begin(SERVER_FAULT);
     for (let count = step.pick([1, 2]); count > 0; count--) {
       const server = step.random.below(hasServerPerRank ? ranks : 1);
-      world.log(`SIGKILL for server ${server} and its engines`);
-      await world.servers.local.killServer(server);
+      world.log(`SIGKILL for host ${server}`);
+      await world.servers.deployment.killHost(server);
       await step.think(2000);
     }
     await step.linger();

@@ -10,10 +10,8 @@ interface Victim {
   readonly explains: RegExp;
 }
 
-function daemons({ servers: { local } }: World): Victim[] {
-  const engines = local.enginePids().map((pid) => ({ name: 'daos_engine', pid }));
-  const running = local.processes().filter(({ isRunning }) => isRunning);
-  return [...engines, ...running].map(({ name, pid }) => ({ name, pid, explains: SERVER_FAULT }));
+function daemons({ servers }: World): Victim[] {
+  return servers.deployment.daemons().map(({ name, pid }) => ({ name, pid, explains: SERVER_FAULT }));
 }
 
 /** The failure of a client explains only its own errors. */
@@ -24,7 +22,9 @@ function clients(world: World): Victim[] {
 /** What does not restart by itself is restarted when the round ends. */
 function fault(name: string, signal: 'SIGKILL' | 'SIGSTOP', victimsOf: (world: World) => Victim[]): Operation {
   async function run(world: World, step: Step): Promise<void> {
-    const victim = step.pick(victimsOf(world));
+    const victims = victimsOf(world);
+    if (victims.length === 0) return;
+    const victim = step.pick(victims);
     if (victim.pid === undefined) return;
     world.conditions.begin(victim.explains);
     world.log(`${signal} for ${victim.name}, process ${victim.pid}`);

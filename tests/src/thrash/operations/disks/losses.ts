@@ -1,0 +1,85 @@
+import { readdirSync } from 'node:fs';
+
+import { errorMessage } from '@daos/gurt';
+
+import { checkLossReported } from '../../checks/status.js';
+import { Violation } from '../../model/violation.js';
+import type { Bay } from '../../system/disk_host.js';
+import type { World } from '../../world.js';
+import type { Operation } from '../operation.js';
+import type { Step } from '../step.js';
+import { diskOperation, replaceElsewhere, shutDown } from './disk_operation.js';
+
+const FAILOVER_MS_MAX = 120_000;
+
+/** All files can be read without the disk. A mirror is resumed for that. */
+async function serveWithout(world: World, step: Step, bay: Bay): Promise<void> {
+  const { host } = world;
+  if (host.isMirror) {
+    await shutDown(world, step);
+    host.startNextFrom(
+      host.bays.filter((other) => other !== bay),
+      '--degraded',
+    );
+  }
+  const read = async (): Promise<void> => {
+    await host.restartDead();
+    const startMs = world.nowMs();
+    world.contents.observe({ what: `s3 without ${bay.path}`, files: await world.readTree(world.s3), startMs, endMs: world.nowMs() });
+  };
+  await world
+    .eventually(FAILOVER_MS_MAX, read)
+    .catch((error: unknown) => world.report(new Violation('no recovery', `nothing is served without ${bay.path}: ${errorMessage(error)}`)));
+  await step.linger();
+}
+
+function mountAgain(world: World, { path, drive }: Bay): void {
+  const found = readdirSync(path);
+  if (found.length > 0) world.report(new Violation('refusal', `the bare mount point ${path} has got ${found.join(', ')}`));
+  world.log(`mounting ${drive.device.image} at ${path}`);
+  drive.mount(path);
+}
+
+/** All I/O fails for good, and the disk is replaced. */
+const diskDies = diskOperation('diskDies', 'fault', async (world, step, bay) => {
+  const { host, servers } = world;
+  bay.drive.device.unplug();
+  await checkLossReported(world, bay);
+  await serveWithout(world, step, bay);
+  if (step.oneIn(2)) return replaceElsewhere(world, bay);
+  bay.drive.unmount();
+  host.pendingChange = host.command(`disk replace ${bay.path}`);
+  // too early: nothing is mounted yet
+  world.log(await world.run(host.pendingChange).catch(errorMessage));
+  bay.drive = servers.disks.newDrive();
+  mountAgain(world, bay);
+});
+
+/** All I/O fails, as with a loose cable, and the disk returns with its data. */
+const diskDropsOut = diskOperation('diskDropsOut', 'fault', async (world, step, bay) => {
+  const { host, servers } = world;
+  const failing = bay.drive;
+  const writers = host.service.processes().filter(({ name }) => name !== 'daos_s3');
+  servers.frozen(() => {
+    bay.drive = servers.disks.newDrive(failing);
+    failing.device.unplug();
+  }, writers);
+  failing.unmount();
+  await checkLossReported(world, bay);
+  if (!host.isMirror && step.oneIn(2)) await serveWithout(world, step, bay);
+  mountAgain(world, bay);
+});
+
+/** The disk is mounted late. A mirror has been resumed by then, and refills it. */
+const startWithoutDisk = diskOperation('startWithoutDisk', 'fault', async (world, step, bay) => {
+  const { host } = world;
+  await shutDown(world, step);
+  bay.drive.unmount();
+  await serveWithout(world, step, bay);
+  await checkLossReported(world, bay);
+  if (step.oneIn(3)) await shutDown(world, step);
+  mountAgain(world, bay);
+  if (host.isMirror) host.pendingChange = host.command(`disk replace ${bay.path}`);
+});
+
+export const diskLosses: readonly Operation[] = [diskDies, diskDropsOut, startWithoutDisk];
