@@ -38,10 +38,11 @@ export class DiskChanges {
   /** Without `successor`, the new disk is where the old one was. */
   async replace(old: string, successor: string | undefined): Promise<void> {
     const { set, servers } = this;
-    const slot = this.slotAt(old);
-    const present = this.slotAt(successor ?? old);
-    const isRepeated = present !== undefined && (slot === undefined || (slot === present && isUnfinished(set.member(slot))));
-    if (isRepeated && set.attached.includes(present)) return this.fill(present);
+    const [named, present] = [this.slotAt(old), this.slotAt(successor ?? old)];
+    // When the command is repeated, the new disk may already have the slot.
+    const slot = named ?? present;
+    const isEnrolled = slot !== undefined && slot === present && set.attached.includes(slot);
+    if (isEnrolled && (named === undefined || isUnfinished(set.member(slot)))) return this.fill(slot);
     if (slot === undefined)
       throw new Error(`${old} is not a disk of this system, which has ${set.slots.map((each) => set.name(each)).join(', ')}`);
     const path = successor ?? this.formerPath(slot);
@@ -200,6 +201,7 @@ export class DiskChanges {
 
 export function deviceWarnings(set: DiskSet): string[] {
   return sharingDevices(set.attached.map((slot) => set.name(slot))).map(
-    (paths) => `WARNING: ${paths.join(' and ')} are on the same device, whose failure loses data; check that each disk is mounted`,
+    (paths) =>
+      `WARNING: ${new Intl.ListFormat('en-GB').format(paths)} are on the same device, whose failure loses data; check that each disk is mounted`,
   );
 }

@@ -1,5 +1,5 @@
 import { execFile } from 'node:child_process';
-import { promisify } from 'node:util';
+import { isDeepStrictEqual, promisify } from 'node:util';
 
 import { errorMessage } from '@daos/gurt';
 import { shellWord } from '@daos/gurt/internal';
@@ -11,9 +11,13 @@ import type { ManagedProcess } from '../process.js';
 import { RollbackWait } from '../rollback_wait.js';
 import type { DiskSet } from './disk_set.js';
 import { hasQuorum, isMirror, survivorOf } from './membership.js';
-import { probe, problemOf, type Probe } from './probe.js';
+import { probe, problemOf, within, writeProblem, type Probe } from './probe.js';
 import { Ranks } from './ranks.js';
+import { readRecord } from './record.js';
 
+const WRITE_TEST_MS = 10_000;
+/** For a disk that is out of service: it may hang, and must not hold up the supervision of the others. */
+const PATIENCE_MS = 2_000;
 const RETRY_MS_FIRST = 2_000;
 /** A server that has run this long is restarted without a pause. */
 const RETRY_MS_MAX = 60_000;
@@ -32,6 +36,7 @@ interface Run {
   readonly process: ManagedProcess;
   readonly engine: EngineWatch;
   readonly startedMs: number;
+  writeTestDueMs: number;
   /** Of the storage that it has open. */
   identity?: string | undefined;
 }
@@ -71,13 +76,16 @@ export class DiskServers {
     const { set, host } = this;
     set.servers = await host.plan(set.slots.length, set.membership.targets, set.servers);
     await set.save();
+    // The configuration is derived from the record.
+    if (!isDeepStrictEqual(readRecord(set.dir)?.places, set.places))
+      throw new Error(`the file system of ${set.dir} is full: free up space`);
     await host.configure(set.servers);
   }
 
   start(slot: number): void {
     this.signal.throwIfAborted();
     const engine = new EngineWatch([this.host.folder.serverLog(slot)]);
-    this.runs.set(slot, { engine, startedMs: Date.now(), process: this.host.start(slot) });
+    this.runs.set(slot, { engine, startedMs: Date.now(), writeTestDueMs: 0, process: this.host.start(slot) });
   }
 
   async stop(slots: readonly number[]): Promise<void> {
@@ -164,10 +172,12 @@ export class DiskServers {
     this.seenMs.set(slot, Date.now());
     try {
       run.engine.check();
-      return undefined;
     } catch (error) {
-      return errorMessage(error);
+      return errorMessage(error).replaceAll('\n', ' ');
     }
+    if (performance.now() < run.writeTestDueMs) return undefined;
+    run.writeTestDueMs = performance.now() + WRITE_TEST_MS;
+    return writeProblem(found.path);
   }
 
   /** An orderly stop would write to the bare mount point. */
@@ -175,7 +185,8 @@ export class DiskServers {
     this.set.detach(slot, problem);
     this.host.onStep(`WARNING: the disk ${this.set.name(slot)} is out of service: ${problem}`);
     this.retryLater(slot);
-    await this.host.kill(slot);
+    await within(PATIENCE_MS, this.host.kill(slot), undefined);
+    await this.set.save();
   }
 
   private retryLater(slot: number): void {
@@ -189,11 +200,13 @@ export class DiskServers {
     const { set, host } = this;
     const place = set.places[slot];
     if (!place) return;
-    const found = await probe(place.path, set.problems.has(slot) ? RETRY_MS_FIRST : undefined);
-    const problem = problemOf(set.member(slot), found) ?? this.objectionTo(slot, found);
+    const timeoutMs = set.problems.has(slot) ? PATIENCE_MS : undefined;
+    const found = await probe(place.path, timeoutMs);
+    const problem = problemOf(set.member(slot), found) ?? this.objectionTo(slot, found) ?? (await writeProblem(place.path, timeoutMs));
     if (problem !== undefined) {
       if (problem !== set.problems.get(slot)) host.onStep(`WARNING: the disk ${place.path} is out of service: ${problem}`);
-      return set.detach(slot, problem);
+      set.detach(slot, problem);
+      return set.save();
     }
     this.retryLater(slot);
     if (set.problems.has(slot)) {

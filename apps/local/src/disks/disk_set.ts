@@ -84,9 +84,7 @@ export class DiskSet implements DiskRecord {
     if (!stored.includes(true) && !isDeepStrictEqual(changed, this.membership))
       throw new Error(`no disk can store its label: ${this.describeProblems() || 'all are full'}`);
     this.membership = next;
-    await this.save().catch((error: unknown) => {
-      if (!isNoRoom(error)) throw error;
-    });
+    await this.save();
   }
 
   /** Copies the kept files to the labels, if they have changed. */
@@ -97,9 +95,12 @@ export class DiskSet implements DiskRecord {
     await this.commit();
   }
 
+  /** The record is a cache, so a full file system leaves it as it is. */
   save(): Promise<void> {
     const { dir, membership, places, servers } = this;
-    return writeRecord({ dir, membership, places, servers });
+    return writeRecord({ dir, membership, places, servers, outages: Object.fromEntries(this.problems) }).catch((error: unknown) => {
+      if (!isNoRoom(error)) throw error;
+    });
   }
 
   describeProblems(): string {

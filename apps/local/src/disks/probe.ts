@@ -1,8 +1,8 @@
 import { constants } from 'node:fs';
-import { access, readFile, readdir, stat } from 'node:fs/promises';
+import { access, open, readFile, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { isDaosError, pause } from '@daos/common';
+import { isDaosError, isNoRoom, pause } from '@daos/common';
 import { errorMessage } from '@daos/gurt';
 
 import { ENGINE_NAME, LABEL_NAME, REPLACED_NAME, decodeLabel, labelPath, type Label, type Member } from './label.js';
@@ -13,7 +13,9 @@ const RESPONSE_MS_MAX = 30_000;
 const IGNORED_NAMES = ['lost+found', '.zfs', `${LABEL_NAME}.new`, `${LABEL_NAME}.tmp`];
 const OWN_NAMES = [LABEL_NAME, ENGINE_NAME, REPLACED_NAME];
 /** A hung disk must not occupy one thread of the pool after another. */
-const inProgress = new Map<string, Promise<Probe>>();
+const inspections = new Map<string, Promise<Probe>>();
+const writes = new Map<string, Promise<string | undefined>>();
+const SILENT = 'it does not respond';
 
 /** What a directory holds. */
 export interface Probe {
@@ -28,13 +30,35 @@ export interface Probe {
 }
 
 /** Never rejects, and writes nothing. */
-export async function probe(path: string, timeoutMs = RESPONSE_MS_MAX): Promise<Probe> {
-  const inspection = inProgress.get(path) ?? inspect(path).finally(() => inProgress.delete(path));
-  inProgress.set(path, inspection);
+export function probe(path: string, timeoutMs = RESPONSE_MS_MAX): Promise<Probe> {
+  return within(timeoutMs, shared(inspections, path, inspect), { path, content: 'unusable', problem: SILENT });
+}
+
+/** Why a disk stores nothing. A probe misses that, because the page cache outlives the device. */
+export function writeProblem(path: string, timeoutMs = RESPONSE_MS_MAX): Promise<string | undefined> {
+  return within(timeoutMs, shared(writes, path, touch), SILENT);
+}
+
+export function within<T>(timeoutMs: number, work: Promise<T>, otherwise: T): Promise<T> {
   const over = new AbortController();
-  const found = await Promise.race([inspection, pause(timeoutMs, over.signal)]);
-  over.abort();
-  return found ?? { path, content: 'unusable', problem: 'it does not respond' };
+  return Promise.race([work, pause(timeoutMs, over.signal).then(() => otherwise)]).finally(() => over.abort());
+}
+
+function shared<T>(running: Map<string, Promise<T>>, path: string, begin: (path: string) => Promise<T>): Promise<T> {
+  const work = running.get(path) ?? begin(path).finally(() => running.delete(path));
+  running.set(path, work);
+  return work;
+}
+
+async function touch(path: string): Promise<string | undefined> {
+  try {
+    await using file = await open(labelPath(path), 'r+');
+    await file.utimes(new Date(), new Date());
+    await file.sync();
+    return undefined;
+  } catch (error) {
+    return isNoRoom(error) ? undefined : describeFailure(error);
+  }
 }
 
 /** Why the directory cannot serve as `member`. */
@@ -79,6 +103,8 @@ export function describeFailure(error: unknown): string {
   switch ((error as NodeJS.ErrnoException).code ?? '') {
     case 'EROFS':
       return 'it is read-only';
+    case 'EIO':
+      return 'it fails with I/O errors';
     case 'ENOTDIR':
       return 'it is not a directory (a device needs a mounted file system)';
     case 'EACCES':

@@ -178,7 +178,7 @@ export class Ranks implements Disposable {
       const { objects = 0n, totalObjects = 0n, bytes = 0n, failure = `rank ${rank} is ${state}` } = rebuild ?? {};
       const isDone = states.after.includes(state);
       if (!isDone && state !== states.during) throw new Error(`the rebuild of pool ${pool} has failed: ${failure}`);
-      if (isDone || rebuild?.state === 'busy')
+      if (isDone || (rebuild?.state === 'busy' && totalObjects > 0n))
         onProgress(`pool ${pool}: ${objects} of ${totalObjects} objects, ${formatBytes(bytes)} copied`);
       if (isDone) return;
       await pause(REBUILD_POLL_MS, this.signal);

@@ -16,6 +16,8 @@ const recordSchema = z.object({
   membership: membershipSchema,
   /** By slot. Null for a disk that this host has never seen. */
   places: z.array(placeSchema.nullable()),
+  /** By slot: why the running system does not use a disk. */
+  outages: z.record(z.string(), z.string()).optional(),
   servers: z.array(z.object({ port: count, engines: z.array(z.object({ targets: count, fabricPort: count })).readonly() })).readonly(),
 });
 

@@ -38,18 +38,31 @@ export async function diskReport(folder: SystemFolder, pool: PoolInfo | undefine
   const disks = await Promise.all(
     record.membership.members.map(async (member, slot) => {
       const path = nameOf(record, slot);
-      return statusOf(path, member, record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined, pool);
+      return statusOf(
+        path,
+        member,
+        record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined,
+        pool,
+        pool && record.outages?.[slot],
+      );
     }),
   );
   return { disks, failures_tolerated: toleranceOf(record, disks, pool), next: nextCommand(record, disks, pool) };
+}
+
+/** Throws unless all disks are in use: one that is out would return with its former size. */
+export function checkResizable(dir: string): void {
+  const record = readRecord(dir);
+  const slot = record?.membership.members.findIndex(({ state }, each) => state !== 'active' || record.outages?.[each]) ?? -1;
+  if (record && slot >= 0) throw new Error(`the disk ${nameOf(record, slot)} is not in service: bring it back or replace it first`);
 }
 
 export function isServing({ state, rank = -1 }: Member, { disabledRanks, deadRanks }: PoolInfo): boolean {
   return state === 'active' && !disabledRanks?.has(rank) && !deadRanks?.has(rank);
 }
 
-function statusOf(path: string, member: Member, found: Probe | undefined, pool: PoolInfo | undefined): DiskStatus {
-  const problem = problemOf(member, found);
+function statusOf(path: string, member: Member, found: Probe | undefined, pool: PoolInfo | undefined, outage?: string): DiskStatus {
+  const problem = problemOf(member, found) ?? outage;
   if (problem !== undefined) {
     const isMissing = !found || found.content === 'absent' || found.content === 'empty';
     return { path, state: isMissing ? 'missing' : 'failed', problem, free_bytes: null, total_bytes: null };
@@ -84,6 +97,6 @@ function nextCommand(record: DiskRecord, disks: readonly DiskStatus[], pool: Poo
     return survivor === undefined ? `daos_local start --dir ${shellWord(dir)}` : resumeCommand(dir, nameOf(record, survivor));
   }
   const broken = disks.findIndex(({ problem }) => problem !== undefined);
-  const slot = broken >= 0 || pool.rebuild?.state === 'busy' ? broken : disks.findIndex(({ state }) => state !== 'ok');
+  const slot = broken >= 0 || pool.rebuild?.state === 'busy' ? broken : disks.findIndex(({ state }) => state === 'rebuilding');
   return slot < 0 ? null : `${replaceCommand(dir, nameOf(record, slot))}${places[slot] ? '' : ' NEW'}`;
 }
