@@ -57,6 +57,7 @@ const TESTS: SettingsAudit['tests'] = {
   core_dump_filter: 'apps/server: starts engines with core_dump_filter',
   'control_metadata.path': REFUSED,
   'control_metadata.device': 'apps/server: refuses fault_cb',
+  mirror_services: ['apps/server: has two replicas only with mirror_services', 'packages/pool: are on both ranks of a mirror'],
   single_file_system: 'tests: with single_file_system grows beyond',
   disable_engine_auto_restart: 'apps/server: with disable_engine_auto_restart',
   engine_auto_restart_min_delay: 'apps/server: restarted again when their restart fails',
@@ -195,6 +196,12 @@ describe('daos_server', () => {
   it('refuses fault_cb and a control_metadata device', async () => {
     await expect(load({ fault_cb: './where.sh' })).rejects.toThrow(/not support.*fault_cb/);
     await expect(load({ control_metadata: { path: '/x', device: '/dev/x' } })).rejects.toThrow(/not support.*control_metadata/);
+  });
+
+  it('has two replicas only with mirror_services', async () => {
+    const pair = { mgmt_svc_replicas: ['127.0.0.1:1', '127.0.0.1:2'] };
+    await expect(load(pair)).rejects.toMatchObject({ resolution: expect.stringContaining('odd number') });
+    expect((await load({ ...pair, mirror_services: true })).engines[0]?.env).toEqual(['DAOS_MIRROR_SERVICES=1']);
   });
 
   it('joins with its fault_path', async () => {

@@ -131,6 +131,12 @@ describe('joining the system', () => {
     expect(() => join(state, request(5, { rank: RANK_NONE, replace: true }))).toThrow(/code = 403/);
   });
 
+  it('replaces the engine of a disk at other ports', () => {
+    const state = stateOf({ ...member(1), faultDomain: '/disk=1' });
+    const moved = { addr: '127.0.0.1:7', uri: 'ofi+tcp://127.0.0.1:8', srvFaultDomain: '/disk=1' };
+    expect(join(state, request(9, { ...moved, rank: RANK_NONE, replace: true }))).toMatchObject({ rank: 1, isNew: false });
+  });
+
   describe('from a new IP address', () => {
     const moved = { addr: '10.9.9.9:10001', uri: 'ofi+tcp://10.9.9.9:31416', hostName: 'h1' };
     const empty = { ...moved, uuid: UUID(9), rank: RANK_NONE };

@@ -35,6 +35,11 @@ describe('replicas of a pool service', () => {
     expect(plan(mapOf([[0], [1], [2], [3]]), [], { count: 5 }).add).toHaveLength(3);
   });
 
+  it('are on both ranks of a mirror', () => {
+    expect(plan(mapOf([[0], [1]]), [0], { mirrors: true }).add).toEqual([1]);
+    expect(plan(mapOf([[0], [1], [2], [3]]), [], { count: 5, mirrors: true }).add).toHaveLength(3);
+  });
+
   it('stand on different nodes as long as there are some', () => {
     const map = mapOf([[0, 1, 2], [3, 4, 5], [6]]);
     for (let seed = 0; seed < 7; seed++) {
