@@ -4,6 +4,7 @@ import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 import { formatBytes } from '@daos/control';
 
 import { Administrator } from '../administrator.js';
+import { checkResizable } from '../disks/report.js';
 import { SystemFolder } from '../folder.js';
 import { FolderLock } from '../folder_lock.js';
 import { POOL_LABEL } from '../local_system.js';
@@ -33,6 +34,7 @@ export function runEnv({ dir }: DirFlags): void {
 /** `daos_local resize`. */
 export async function runResize(capacity: bigint, { dir }: DirFlags): Promise<void> {
   const { folder } = await runningSystem(dir);
+  checkResizable(folder.dir);
   using admin = await Administrator.connect(folder.controlConfig);
   if (!(await admin.growPool(POOL_LABEL, folder.tierBytesFor(capacity)))) {
     throw new Error(`pool ${POOL_LABEL} can already store more than ${formatBytes(capacity)}, and cannot shrink`);
