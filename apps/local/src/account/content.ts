@@ -26,20 +26,22 @@ export async function handOverContent(pool: Pool, handover: ContentHandover): Pr
   const [from, to] = [{ ...handover.from, groups: [handover.from.group] }, await ownIdentity()];
   const all = await pool.contList();
   const hasGateway = all.some(({ label }) => label === KEYS_CONTAINER);
+  const handOver = async (uuid: string, label: string | undefined): Promise<void> => {
+    if (label === KEYS_CONTAINER) {
+      await using keys = await unlessRefused(AccessKeys.open(pool, { create: false }));
+      return await keys?.handOver(from, to);
+    }
+    await using container = await unlessRefused(pool.contOpen(uuid, { mode: 'rw' }));
+    if (!container || (await container.query()).layoutType !== 'POSIX') return;
+    // The policy comes first: its denials must apply to the keys even if the files fail.
+    await using admin = hasGateway ? await unlessRefused(Administration.open(pool)) : undefined;
+    if (admin && label !== undefined) await handOverGrants(admin, label, { from, to, signal });
+    await handOverTree(container, handover);
+  };
   const failed: string[] = [];
   for (const { uuid, label } of all.filter((each) => containers?.includes(each.uuid) ?? true)) {
     try {
-      if (label === KEYS_CONTAINER) {
-        await using keys = await unlessRefused(AccessKeys.open(pool, { create: false }));
-        await keys?.handOver(from, to);
-        continue;
-      }
-      await using container = await unlessRefused(pool.contOpen(uuid, { mode: 'rw' }));
-      if (!container || (await container.query()).layoutType !== 'POSIX') continue;
-      // The policy comes first: its denials must apply to the keys even if the files fail.
-      await using admin = hasGateway ? await unlessRefused(Administration.open(pool)) : undefined;
-      if (admin && label !== undefined) await handOverGrants(admin, label, { from, to, signal });
-      await handOverTree(container, handover);
+      await handOver(uuid, label);
     } catch (error) {
       signal.throwIfAborted();
       onStep(`WARNING: container ${label ?? uuid} was not taken over completely; the next start tries again: ${errorMessage(error)}`);

@@ -7,9 +7,9 @@ import { errorMessage } from '@daos/gurt';
 
 import { readInvitation } from '../access/invitation.js';
 import { ownAccount } from '../account/account.js';
-import { reachAgent } from '../administrator.js';
 import { LocalAgent } from '../clients/agent.js';
 import { installedProgram } from '../clients/client_host.js';
+import { probePool } from '../clients/probes.js';
 import { SystemFolder } from '../folder.js';
 import { FolderLock } from '../folder_lock.js';
 import { CONTAINER_LABEL, POOL_LABEL } from '../local_system.js';
@@ -51,11 +51,9 @@ export async function runConnect(file: string, flags: DirFlags & MountFlags): Pr
 
 /** Waits as long as it takes, as a hard NFS mount does. Throws what waiting cannot cure. */
 async function awaitServer(folder: SystemFolder, server: string, signal: AbortSignal): Promise<void> {
-  for (let isFirst = true; !signal.aborted; isFirst = false) {
+  for (let reported: string | undefined; !signal.aborted; ) {
     try {
-      await using daos = await reachAgent(folder.runDir, signal);
-      await daos.poolConnect(POOL_LABEL, { mode: 'ro', signal });
-      return;
+      return await probePool(folder.runDir, signal);
     } catch (cause) {
       const { user } = await ownAccount();
       if (isDaosError(cause, 'NO_PERM'))
@@ -63,7 +61,9 @@ async function awaitServer(folder: SystemFolder, server: string, signal: AbortSi
       if (isDaosError(cause, 'BAD_CERT', 'CONTROL_INCOMPAT'))
         throw new Error(`cannot use the system at ${server}: check that the invitation is current (${errorMessage(cause)})`, { cause });
       const remedy = 'check that it runs with --listen at that address, and that no firewall blocks its ports';
-      if (isFirst && !signal.aborted) printStep(`waiting for the system at ${server}: ${remedy} (${errorMessage(cause)})`);
+      const kind = isDaosError(cause) ? cause.der : '';
+      if (kind !== reported && !signal.aborted) printStep(`waiting for the system at ${server}: ${remedy} (${errorMessage(cause)})`);
+      reported = kind;
     }
     await pause(RETRY_MS, signal);
   }
