@@ -1,5 +1,5 @@
 import { execFileSync } from 'node:child_process';
-import { existsSync, truncateSync, writeFileSync } from 'node:fs';
+import { existsSync, statSync, truncateSync, writeFileSync } from 'node:fs';
 
 export const HAS_LOOP_DEVICES = process.getuid?.() === 0 && existsSync('/dev/loop-control');
 
@@ -19,8 +19,11 @@ export class LoopDevice {
 
   /** Its content is gone, and all I/O fails. */
   unplug(): void {
-    truncateSync(this.image, 0);
-    losetup('--set-capacity', this.path);
+    // A write between these two steps extends the image again.
+    do {
+      truncateSync(this.image, 0);
+      losetup('--set-capacity', this.path);
+    } while (statSync(this.image).size > 0);
   }
 
   detach(): void {
