@@ -178,6 +178,21 @@ describe('daos_local', () => {
     expect(await shell('dmg --insecure pool list')).toContain('tank');
   });
 
+  it('reports its disk and its gateway to the console', async () => {
+    await start('--s3 0');
+    const { addresses, processes } = await status();
+    const [url, token] = addresses['console']!.split('#token=');
+    const report = async (): Promise<string> => (await fetch(`${url}api/host`, { headers: { authorization: `Bearer ${token}` } })).text();
+    expect(JSON.parse(await report())).toMatchObject({
+      disks: [{ path: join(cwd, '.daos/storage'), state: 'ok', usage: { totalBytes: expect.any(Number) } }],
+      gateway: { url: addresses['s3'], isServing: true },
+      problems: [],
+    });
+    process.kill(processes.find(({ name }) => name === 'daos_s3')!.pid, 'SIGSTOP');
+    await until(async () => /"isServing":false.*gateway does not serve/.test(await report()), 200);
+    await until(() => output.includes('restarted daos_s3'), 50);
+  });
+
   it('serves chosen credentials, revokes the previous choice, and speaks TLS', async () => {
     const choices = [
       { id: 'app', secret: "it's a $secret" },

@@ -166,10 +166,10 @@ describe('in place of MinIO, the gateway', () => {
       const { info } = (await keyspace.open(key, { uid: 0, gid: 0, gids: [] }))!;
       return [info.ctimeNs, info.pathCtimeNs];
     };
-    for (const Key of ['tmp/', 'tmp/old']) await s3.putObject({ Bucket, Key, Body: '' });
+    for (const Key of ['tmp/', 'tmp/old']) await s3.putObject({ Bucket, Key, Body: Buffer.alloc(0) });
     const since = await dfs.container.createSnapshot();
     const [[folderNs], before] = [await namedNs('tmp/'), await namedNs('tmp/old')];
-    await s3.putObject({ Bucket, Key: 'tmp/', Body: '' });
+    await s3.putObject({ Bucket, Key: 'tmp/', Body: Buffer.alloc(0) });
     expect((await namedNs('tmp/'))[0]).toBeGreaterThan(folderNs!);
     await s3.copyObject({ Bucket, Key: 'tmp/', CopySource: `${Bucket}/tmp/`, MetadataDirective: 'REPLACE' });
     await s3.putObjectAcl({ Bucket, Key: 'tmp/', ACL: 'private' });

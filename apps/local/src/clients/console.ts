@@ -1,7 +1,7 @@
 import { randomBytes } from 'node:crypto';
 import { join } from 'node:path';
 
-import { WebConsole } from '@daos/console-app';
+import { WebConsole, type HostReport } from '@daos/console-app';
 import { ControlClient, loadControlConfig } from '@daos/control';
 import { findFreePorts, portsAreFree } from '@daos/gurt';
 
@@ -17,7 +17,11 @@ export interface LocalConsole {
 }
 
 /** Serves the web console from this process, with the port and the token of the first start. */
-export async function startConsole(folder: SystemFolder, onStep: (step: string) => void): Promise<LocalConsole> {
+export async function startConsole(
+  folder: SystemFolder,
+  onStep: (step: string) => void,
+  queryHost: () => Promise<HostReport>,
+): Promise<LocalConsole> {
   const [portFile, tokenFile] = [join(folder.dir, 'console.port'), join(folder.dir, 'console.token')];
   if (readState(tokenFile) === '') await writeState(tokenFile, `${randomBytes(TOKEN_BYTES).toString('base64url')}\n`);
   if (!Number(readState(portFile))) await writeState(portFile, `${await findFreePorts(1)}\n`);
@@ -25,6 +29,6 @@ export async function startConsole(folder: SystemFolder, onStep: (step: string) 
   const isFree = await portsAreFree(port, 1);
   if (!isFree) onStep(`WARNING: port ${port} is in use, so the console has another one this time; to move it, edit ${portFile}`);
   const client = new ControlClient(await loadControlConfig(folder.controlConfig));
-  const webConsole = await WebConsole.start(client, { listen: `${LOOPBACK.address}:${isFree ? port : 0}`, tokenFile });
+  const webConsole = await WebConsole.start(client, { listen: `${LOOPBACK.address}:${isFree ? port : 0}`, tokenFile }, queryHost);
   return { loginUrl: webConsole.loginUrl, close: () => webConsole.close().finally(() => client[Symbol.dispose]()) };
 }

@@ -16,10 +16,10 @@ export const PROBE_TIMEOUT_MS = 8000;
 export type Probe = (signal: AbortSignal) => Promise<void>;
 
 /** Undefined if the probe succeeds in time. */
-export async function problemOf(probe: Probe): Promise<string | undefined> {
+export async function problemOf(probe: Probe, timeoutMs: number = PROBE_TIMEOUT_MS): Promise<string | undefined> {
   const controller = new AbortController();
   const { signal } = controller;
-  const silence = setTimeout(PROBE_TIMEOUT_MS, `no response within ${PROBE_TIMEOUT_MS / 1000} s`, { signal });
+  const silence = setTimeout(timeoutMs, `no response within ${timeoutMs / 1000} s`, { signal });
   try {
     return await Promise.race([probe(signal).then(() => undefined, errorMessage), silence]);
   } finally {

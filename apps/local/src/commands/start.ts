@@ -6,6 +6,7 @@ import { startConsole, type LocalConsole } from '../clients/console.js';
 import { readRecord } from '../disks/record.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '../local_system.js';
 import { LocalGateway, type LocalGatewayOptions } from '../s3.js';
+import { hostReport } from './host_report.js';
 import { checkStartFlags, takeCredentials, type StartFlags } from './options.js';
 import { Service, printStep } from './service.js';
 import { firstCommands, writeEnvironment } from './shell.js';
@@ -33,19 +34,23 @@ export async function runStart(flags: StartFlags): Promise<void> {
   // Containers that have lost a disk do not open, and only a running system can repair them.
   const omitIfDegraded =
     (name: string) =>
-    (error: unknown): void => {
+    (error: unknown): 'failed' => {
       if (!flags.degraded || service.signal.aborted) throw error;
       service.omit(name, error);
+      return 'failed';
     };
   const start = async (): Promise<string> => {
     if (insecure) printStep('WARNING: with --insecure, every account of this host can administer the system');
     await system.start();
     // a script that waits for "ready" and then writes to the directory must not get below the mount
     await service.mount(system, flags).catch(omitIfDegraded('dfuse'));
-    if (flags.s3 !== undefined) await serveS3(service, system, flags.s3, { ...flags, credentials }).catch(omitIfDegraded('daos_s3'));
+    const gateway =
+      flags.s3 === undefined
+        ? undefined
+        : await serveS3(service, system, flags.s3, { ...flags, credentials }).catch(omitIfDegraded('daos_s3'));
     if (flags.snapshots !== undefined) await scheduleSnapshots(system, [CONTAINER_LABEL, ...(flags.bucket ?? [])], flags.snapshots);
     // The system is usable without a console.
-    webConsole = await startConsole(folder, printStep).catch(
+    webConsole = await startConsole(folder, printStep, () => hostReport(folder, gateway)).catch(
       (error: unknown) => void printStep(`WARNING: no web console: ${errorMessage(error)}`),
     );
     if (webConsole) service.addresses.console = webConsole.loginUrl;
@@ -76,7 +81,7 @@ async function scheduleSnapshots({ agentDir }: LocalSystem, labels: readonly str
   }
 }
 
-async function serveS3(service: Service, system: LocalSystem, endpoint: string, options: LocalGatewayOptions): Promise<void> {
+async function serveS3(service: Service, system: LocalSystem, endpoint: string, options: LocalGatewayOptions): Promise<LocalGateway> {
   const [host = '', port] = endpoint.split(/:(?=\d+$)/);
   const gateway = await LocalGateway.start(system, Number(port), {}, { ...options, host, onStep: printStep, signal: service.signal });
   service.add(gateway);
@@ -84,4 +89,5 @@ async function serveS3(service: Service, system: LocalSystem, endpoint: string, 
   if (gateway.metricsUrl !== undefined) service.addresses.metrics = gateway.metricsUrl;
   const scope = new URL(gateway.url).hostname === host ? '' : ` (listening on ${host})`;
   process.stdout.write(`S3 is served at ${gateway.url}${scope}; for its credentials run: . ${shellWord(gateway.envFile)}\n`);
+  return gateway;
 }

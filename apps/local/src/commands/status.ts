@@ -62,11 +62,11 @@ function works({ pid, problem }: ServiceStatus['processes'][number]): boolean {
 }
 
 /** Or why that has failed. */
-async function queryPool(folder: SystemFolder): Promise<PoolInfo | string> {
+export async function queryPool(folder: SystemFolder, timeoutMs: number = PROBE_TIMEOUT_MS): Promise<PoolInfo | string> {
   try {
     using client = new ControlClient(await loadControlConfig(folder.controlConfig));
     const parts = ['space', 'rebuild', 'disabled_engines', 'dead_engines'] as const;
-    return await poolQuery(client, POOL_LABEL, parts, { timeoutMs: PROBE_TIMEOUT_MS, health: true });
+    return await poolQuery(client, POOL_LABEL, parts, { timeoutMs, health: true });
   } catch (error) {
     return errorMessage(error);
   }
@@ -83,7 +83,7 @@ function poolStatus({ tiers, health }: PoolInfo): PoolStatus {
 /** The first fault in the order in which they depend on each other. */
 function nextCommand(folder: SystemFolder, { pid, disks, next, problems, processes, pool, network_problem }: Status): string | null {
   const full = disks?.find(({ state }) => state === 'full');
-  if (full) return `df -h ${shellWord(full.path)}  # then free up space there, or enlarge the disk`;
+  if (full) return fullDiskCommand(full.path);
   // Without a reply from the pool, the report of the disks takes the system for stopped.
   if (next && (pid === undefined || (pool && !('error' in pool)))) return next;
   if (pid === undefined)
@@ -94,6 +94,10 @@ function nextCommand(folder: SystemFolder, { pid, disks, next, problems, process
   if (failing?.name === 'daos_agent' && failing.pid !== null && !folder.exists) return 'daos_local status  # on the server';
   if (failing) return `tail ${shellWord(join(folder.logDir, `${failing.name}.out`))}`;
   return network_problem === undefined ? null : 'ip address';
+}
+
+export function fullDiskCommand(path: string): string {
+  return `df -h ${shellWord(path)}  # then free up space there, or enlarge the disk`;
 }
 
 type Row = readonly [name: string, value: string];
