@@ -4,7 +4,7 @@ import { getSystemErrorName } from 'node:util';
 import { spawnOn, type ClientHost } from './clients/client_host.js';
 import type { Restartable } from './clients/supervisor.js';
 import { CONTAINER_LABEL, POOL_LABEL } from './local_system.js';
-import { DFUSE_TYPE, mountsAt, prepareMountPoint, statfsErrno } from './mount_point.js';
+import { DFUSE_TYPES, mountsAt, prepareMountPoint, statfsErrno } from './mount_point.js';
 import type { ManagedProcess } from './process.js';
 
 export interface LocalMountOptions {
@@ -67,5 +67,5 @@ export class LocalMount implements Restartable {
 }
 
 function isMounted(directory: string): boolean {
-  return mountsAt(directory).at(-1)?.type === DFUSE_TYPE;
+  return DFUSE_TYPES.includes(mountsAt(directory).at(-1)?.type ?? '');
 }

@@ -6,7 +6,8 @@ import { promisify } from 'node:util';
 
 const run = promisify(execFile);
 
-export const DFUSE_TYPE = 'fuse.daos';
+/** The second is that of root's mounts with `--async`. */
+export const DFUSE_TYPES = ['fuse.daos', 'fuseblk.daos'];
 const COMMAND_TIMEOUT_MS = 10_000;
 /** Exits with the errno of statfs(2), which the kernel never serves from its cache. */
 const STATFS_PROGRAM = 'fs.statfs(process.argv[1], (error) => process.exit(error ? -error.errno : 0))';
@@ -28,7 +29,7 @@ export async function prepareMountPoint(path: string, source: string): Promise<s
   for (const mount of mountsAt(directory).reverse()) {
     const isStale = mount.type.startsWith('fuse') && (await statfsErrno(directory)) === constants.errno.ENOTCONN;
     if (!isStale && !mount.type.endsWith('.daos')) break;
-    const isOwn = mount.type === DFUSE_TYPE && mount.source === source && mount.options.includes(`user_id=${process.getuid?.()}`);
+    const isOwn = DFUSE_TYPES.includes(mount.type) && mount.source === source && mount.options.includes(`user_id=${process.getuid?.()}`);
     if (!isStale) throw new Error(`${directory} is in use: ${mount.source} is mounted there; unmount it, or choose another directory`);
     if (!isOwn)
       throw new Error(`${directory} is a stale mount of ${mount.source}; remove it with: ${command} ${args.join(' ')} ${directory}`);
