@@ -297,12 +297,14 @@ export class Pull {
 
   /**
    * When targets join a pool, shards also move between the existing targets, and those that have moved away are deleted only after the
-   * run. An existing target may therefore exceed its size meanwhile, or a full pool could never be extended.
+   * run. An existing target may therefore exceed its size meanwhile, or a full pool could never be extended. So may a returning
+   * target, whose stale replicas are deleted only as they are replaced: they are the last copy if a source fails.
    */
   private async overdraws(error: unknown): Promise<boolean> {
     if (!(error instanceof TierFullError)) return false;
     const { child, self, settings } = this.context;
-    const isRelieved = settings.map.targetOf(self.rank, self.target)?.status === UPIN && settings.map.targetsByStatus(UP).length > 0;
+    const target = settings.map.targetOf(self.rank, self.target);
+    const isRelieved = isReturning(target) || (target?.status === UPIN && settings.map.targetsByStatus(UP).length > 0);
     return isRelieved && child.vos.overdraw(error.tier);
   }
 
