@@ -51,7 +51,7 @@ export async function runConnect(file: string, flags: DirFlags & MountFlags): Pr
 
 /** Waits as long as it takes, as a hard NFS mount does. Throws what waiting cannot cure. */
 async function awaitServer(folder: SystemFolder, server: string, signal: AbortSignal): Promise<void> {
-  for (let reported: string | undefined; !signal.aborted; ) {
+  for (let reported: string | undefined; !signal.aborted;) {
     try {
       return await probePool(folder.runDir, signal);
     } catch (cause) {

@@ -5,6 +5,7 @@ import { errorMessage } from '@daos/gurt';
 import { shellWord } from '@daos/gurt/internal';
 
 import { PROBE_TIMEOUT_MS } from '../clients/probes.js';
+import { hasDisks } from '../disks/record.js';
 import type { SystemFolder } from '../folder.js';
 import { POOL_LABEL } from '../storage/defaults.js';
 import { storageReport, type StorageReport } from '../storage/storage_report.js';
@@ -88,7 +89,9 @@ function nextCommand(folder: SystemFolder, { pid, disks, next, problems, process
   if (next && (pid === undefined || (pool && !('error' in pool)))) return next;
   if (pid === undefined)
     return `daos_local ${folder.exists ? 'start' : 'connect FILE'} --dir ${shellWord(folder.dir)}  # with its usual options`;
-  if (problems[0]) return problems[0].command.replace(/^dmg /, () => `dmg -o ${shellWord(folder.controlConfig)} `);
+  // The pool's advice is meant for clusters: here, servers have no units, and disks have their own commands.
+  const advice = hasDisks(folder.dir) ? undefined : problems.find(({ command }) => /^(dmg|daos) /.test(command));
+  if (advice) return advice.command.replace(/^dmg /, () => `dmg -o ${shellWord(folder.controlConfig)} `);
   if (pool && 'error' in pool) return `dmg -o ${shellWord(folder.controlConfig)} system query --verbose`;
   const failing = processes?.find((each) => !works(each));
   if (failing?.name === 'daos_agent' && failing.pid !== null && !folder.exists) return 'daos_local status  # on the server';
