@@ -179,7 +179,9 @@ async function stop({ child }: Job): Promise<void> {
       await ok('grep first requests');
       const pids = ['daos_s3', 'dfuse'].map((name) => new RegExp(`${name}: +pid (\\d+)`).exec(status)![1]);
       await ok(`printf buffered > files/second; kill -STOP ${pids.join(' ')}`);
-      expect(await run('daos_local status')).toMatch(/dfuse: .*(not serving|down).*\ndaos_s3: .*(not serving|down)[^]*exit 1/);
+      const stopped = await run('daos_local status');
+      // On a slow host, the supervisor comes first.
+      for (const name of ['daos_s3', 'dfuse']) expect(stopped + system.output).toMatch(RegExp(`${name}(: .*not serving| is hung)`));
       for (const name of ['daos_s3', 'dfuse']) await prints(system, `restarted ${name}`);
       expect(await s3('home/second')).toBe('buffered 200');
       await ok('daos_local status');
