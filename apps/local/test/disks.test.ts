@@ -2,6 +2,7 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlin
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
+import type { PoolInfo } from '@daos/control';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
@@ -12,7 +13,7 @@ import { diskTierBytes, firstTierBytes } from '../src/disks/layout.js';
 import { hasQuorum, newMembership, resumedFrom, survivorOf } from '../src/disks/membership.js';
 import { absentMount } from '../src/disks/paths.js';
 import { readRecord, recordPath } from '../src/disks/record.js';
-import { diskReport } from '../src/disks/report.js';
+import { diskReport, isServing } from '../src/disks/report.js';
 import { SystemFolder } from '../src/folder.js';
 import { LABEL_V1, RECORD_V1 } from './disk_samples.js';
 
@@ -181,6 +182,11 @@ describe('a set of disks', () => {
 
   it('refuses a size that a disk cannot hold', () => {
     expect(() => firstTierBytes(10n ** 15n, newMembership(2, 1, false), [at('a'), at('b')])).toThrow(/a --size below/);
+  });
+
+  it('does not count on a disk that is catching up', () => {
+    const pool = { ...({} as PoolInfo), fillingRanks: [1] };
+    expect([0, 1].map((rank) => isServing({ id: '', state: 'active', rank }, pool))).toEqual([true, false]);
   });
 
   it('reports a missing disk of a stopped mirror, with the command that resumes it', async () => {

@@ -4,7 +4,7 @@ import { basename, join } from 'node:path';
 
 import { assert } from '@daos/gurt';
 import { uuidGenerate } from '@daos/common';
-import { formatBytes, type PoolInfo } from '@daos/control';
+import { formatBytes } from '@daos/control';
 
 import { POOL_LABEL } from '../storage/defaults.js';
 import { checkMounted } from './assembly.js';
@@ -14,6 +14,7 @@ import { DISKS_MAX, ENGINE_NAME, REPLACED_NAME } from './label.js';
 import { REPLICAS_MAX, hasDiverged, hasQuorum, isMirror, isUnfinished, resumedFrom } from './membership.js';
 import { absentMount, checkDistinct, isSame, sharingDevices, spaceOf } from './paths.js';
 import { probe } from './probe.js';
+import type { DiskPool } from './ranks.js';
 import { isServing } from './report.js';
 
 /**
@@ -106,7 +107,7 @@ export class DiskChanges {
     });
   }
 
-  private enroll(slot: number, path: string, pool: PoolInfo): Promise<void> {
+  private enroll(slot: number, path: string, pool: DiskPool): Promise<void> {
     const { set, servers } = this;
     return servers.inTurn(async () => {
       await this.checkNewDisk(slot, path, pool);
@@ -160,18 +161,18 @@ export class DiskChanges {
     throw new Error(`nothing is mounted at ${mountPoint}: mount the new disk there. To use the bare directory, name ${place.path} twice`);
   }
 
-  private isWorking(slot: number, pool: PoolInfo): boolean {
+  private isWorking(slot: number, pool: DiskPool): boolean {
     return this.set.attached.includes(slot) && isServing(this.set.member(slot), pool);
   }
 
-  private checkOthers(slot: number, pool: PoolInfo): void {
+  private checkOthers(slot: number, pool: DiskPool): void {
     const { set } = this;
     const other = set.slots.find((each) => each !== slot && !this.isWorking(each, pool));
     if (other === undefined) return;
     throw new Error(`${set.name(other)} is not in service: wait until it is, or first run ${replaceCommand(set.dir, set.name(other))}`);
   }
 
-  private async checkNewDisk(slot: number, path: string, { tiers = [], activeTargets }: PoolInfo): Promise<void> {
+  private async checkNewDisk(slot: number, path: string, { tiers = [], activeTargets }: DiskPool): Promise<void> {
     const { set } = this;
     const { membership } = set;
     const refusal = (reason: string): Error => new Error(`cannot use ${path}: ${reason}`);

@@ -1,4 +1,5 @@
 import { execFile } from 'node:child_process';
+import { isAbsolute } from 'node:path';
 import { isDeepStrictEqual, promisify } from 'node:util';
 
 import { errorMessage } from '@daos/gurt';
@@ -231,5 +232,5 @@ export function resumeCommand(dir: string, survivor: string): string {
 }
 
 export function replaceCommand(dir: string, disk: string): string {
-  return `daos_local disk replace ${shellWord(disk)} --dir ${shellWord(dir)}`;
+  return `daos_local disk replace ${shellWord(disk)}${isAbsolute(disk) ? '' : ' NEW'} --dir ${shellWord(dir)}`;
 }

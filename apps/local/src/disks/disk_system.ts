@@ -74,6 +74,8 @@ export class DiskSystem {
     const record = readRecord(set.dir);
     if (set.membership.phase === 'creating') await this.labelNewDisks();
     else this.attachDisks();
+    if (record?.membership.phase === 'ready' && record.membership.generation > set.membership.generation)
+      host.onStep(`WARNING: these disks are older than the last run of the system in ${set.dir}, and may lack its latest writes`);
     // Otherwise the directory's files are the newer ones, and its owner may have removed some on purpose.
     if (record?.membership.generation !== set.membership.generation) await restoreKeptFiles(set.dir, this.assembly.files);
     for (const warning of deviceWarnings(set)) host.onStep(warning);

@@ -40,6 +40,11 @@ const STEP = { timeoutMs: 180_000 };
 /** A pool refuses a change while it elects a leader, or ends the previous one. */
 const CHANGE = { pauses: { nextMs: () => 1_000 }, timeoutMs: 60_000 };
 
+/** A query counts a rank as enabled while it is still being filled. */
+export interface DiskPool extends PoolInfo {
+  readonly fillingRanks?: readonly number[];
+}
+
 /** The procedures of the runbook, for the ranks of disks. Each can be repeated after an interruption. */
 export class Ranks implements Disposable {
   private constructor(
@@ -82,8 +87,15 @@ export class Ranks implements Disposable {
     checkFormatted(await storageFormat(client, { hosts, replace: rank !== undefined }));
   }
 
-  query(pool: string): Promise<PoolInfo> {
-    return poolQuery(this.client, pool, ['space', 'rebuild', 'disabled_engines', 'dead_engines'], { ...STEP, health: true });
+  async query(pool: string): Promise<DiskPool> {
+    return this.withFilling(await poolQuery(this.client, pool, ['space', 'rebuild', 'disabled_engines', 'dead_engines'], STEP));
+  }
+
+  async withFilling(pool: PoolInfo): Promise<DiskPool> {
+    const { members } = await systemQuery(this.client, {}, STEP);
+    const ranks = members.map(({ rank }) => rank).filter((rank) => !pool.disabledRanks?.has(rank) && !pool.deadRanks?.has(rank));
+    const states = await Promise.all(ranks.map((rank) => this.stateOf(pool.uuid, rank)));
+    return { ...pool, fillingRanks: ranks.filter((_, index) => states[index] === 'up') };
   }
 
   /** Fails if a pool would lose data. */

@@ -7,6 +7,7 @@ import type { Member } from './label.js';
 import { isMirror, isUnfinished, survivorOf } from './membership.js';
 import { spaceOf } from './paths.js';
 import { probe, problemOf, type Probe } from './probe.js';
+import { Ranks, type DiskPool } from './ranks.js';
 import { nameOf, readRecord, type DiskRecord } from './record.js';
 
 const PROBE_TIMEOUT_MS = 5_000;
@@ -29,12 +30,13 @@ export interface DiskReport {
 }
 
 /**
- * Undefined for a system without `--disk`. `pool` is a query with health, space, rebuild, and the disabled and dead engines; undefined if
+ * Undefined for a system without `--disk`. `info` is a query with health, space, rebuild, and the disabled and dead engines; undefined if
  * that has failed.
  */
-export async function diskReport(folder: SystemFolder, pool: PoolInfo | undefined): Promise<DiskReport | undefined> {
+export async function diskReport(folder: SystemFolder, info: PoolInfo | undefined): Promise<DiskReport | undefined> {
   const record = readRecord(folder.dir);
   if (!record) return undefined;
+  const pool = info?.rebuild?.state === 'busy' || info?.rebuild?.degraded ? await withFilling(folder, info).catch(() => info) : info;
   const disks = await Promise.all(
     record.membership.members.map(async (member, slot) => {
       const path = nameOf(record, slot);
@@ -47,7 +49,7 @@ export async function diskReport(folder: SystemFolder, pool: PoolInfo | undefine
       );
     }),
   );
-  return { disks, failures_tolerated: toleranceOf(record, disks, pool), next: nextCommand(record, disks, pool) };
+  return { disks, failures_tolerated: toleranceOf(record, disks, pool), next: nextCommand(folder, record, disks, pool) };
 }
 
 /** Throws unless all disks are in use: one that is out would return with its former size. */
@@ -57,11 +59,16 @@ export function checkResizable(dir: string): void {
   if (record && slot >= 0) throw new Error(`the disk ${nameOf(record, slot)} is not in service: bring it back or replace it first`);
 }
 
-export function isServing({ state, rank = -1 }: Member, { disabledRanks, deadRanks }: PoolInfo): boolean {
-  return state === 'active' && !disabledRanks?.has(rank) && !deadRanks?.has(rank);
+export function isServing({ state, rank = -1 }: Member, { disabledRanks, deadRanks, fillingRanks }: DiskPool): boolean {
+  return state === 'active' && !disabledRanks?.has(rank) && !deadRanks?.has(rank) && !fillingRanks?.includes(rank);
 }
 
-function statusOf(path: string, member: Member, found: Probe | undefined, pool: PoolInfo | undefined, outage?: string): DiskStatus {
+async function withFilling(folder: SystemFolder, pool: PoolInfo): Promise<DiskPool> {
+  using ranks = await Ranks.connect(folder.controlConfig, AbortSignal.timeout(PROBE_TIMEOUT_MS));
+  return await ranks.withFilling(pool);
+}
+
+function statusOf(path: string, member: Member, found: Probe | undefined, pool: DiskPool | undefined, outage?: string): DiskStatus {
   const problem = problemOf(member, found) ?? outage;
   if (problem !== undefined) {
     const isMissing = !found || found.content === 'absent' || found.content === 'empty';
@@ -71,9 +78,9 @@ function statusOf(path: string, member: Member, found: Probe | undefined, pool: 
   return { path, state: stateOf(member, pool), free_bytes: freeBytes, total_bytes: totalBytes };
 }
 
-function stateOf(member: Member, pool: PoolInfo | undefined): DiskStatus['state'] {
+function stateOf(member: Member, pool: DiskPool | undefined): DiskStatus['state'] {
   if (!pool) return 'stopped';
-  if (isUnfinished(member)) return 'rebuilding';
+  if (isUnfinished(member) || pool.fillingRanks?.includes(member.rank ?? -1)) return 'rebuilding';
   return isServing(member, pool) ? 'ok' : 'down';
 }
 
@@ -89,14 +96,26 @@ function toleranceOf({ membership }: DiskRecord, disks: readonly DiskStatus[], p
   return Math.max(0, Math.min(services, ...containers.map(({ failures }) => failures)));
 }
 
-function nextCommand(record: DiskRecord, disks: readonly DiskStatus[], pool: PoolInfo | undefined): string | null {
-  const { dir, membership, places } = record;
+function nextCommand(
+  { controlConfig }: SystemFolder,
+  record: DiskRecord,
+  disks: readonly DiskStatus[],
+  pool: PoolInfo | undefined,
+): string | null {
+  const { dir, membership } = record;
   if (!pool) {
     const intact = [...disks.keys()].filter((slot) => disks[slot]?.problem === undefined);
     const survivor = survivorOf(membership, intact);
     return survivor === undefined ? `daos_local start --dir ${shellWord(dir)}` : resumeCommand(dir, nameOf(record, survivor));
   }
   const broken = disks.findIndex(({ problem }) => problem !== undefined);
-  const slot = broken >= 0 || pool.rebuild?.state === 'busy' ? broken : disks.findIndex(({ state }) => state === 'rebuilding');
-  return slot < 0 ? null : `${replaceCommand(dir, nameOf(record, slot))}${places[slot] ? '' : ' NEW'}`;
+  const slot = broken >= 0 || pool.rebuild?.state === 'busy' ? broken : membership.members.findIndex(isUnfinished);
+  if (slot >= 0) return replaceCommand(dir, nameOf(record, slot));
+  if (disks.every(({ state }) => state === 'ok')) return null;
+  // The pool's other advice is for a cluster: here, servers are started without a command.
+  const advice = pool.health?.problems.find(({ command }) => /^dmg pool (reintegrate|query)/.test(command));
+  return (
+    advice?.command.replace('dmg', () => `dmg -o ${shellWord(controlConfig)}`) ??
+    `daos_local status --dir ${shellWord(dir)}  # again, until the disk has caught up`
+  );
 }

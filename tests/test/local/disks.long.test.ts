@@ -1,0 +1,102 @@
+import { randomBytes } from 'node:crypto';
+import { mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
+import { tmpdir } from 'node:os';
+import { join } from 'node:path';
+
+import { until } from '@daos/gurt/testing';
+
+import { runCommand } from '../../src/commands.js';
+import { LocalService } from '../../src/local/local_service.js';
+
+const TIMEOUT_MS = 900_000;
+
+let cwd: string;
+let service: LocalService;
+let objects: Buffer[];
+
+beforeEach(() => {
+  cwd = mkdtempSync(join(tmpdir(), 'daos-disks-'));
+  for (const name of 'abcde') mkdirSync(join(cwd, name));
+  [service, objects] = [new LocalService(join(cwd, 'system')), []];
+});
+afterEach(async () => {
+  await service.kill();
+  rmSync(cwd, { recursive: true });
+});
+
+const start = (disks: string, ...options: string[]) =>
+  service.start([...disks.split('').map((name) => `--disk=${join(cwd, name)}`), '--s3=0', '--bucket=data', ...options]);
+const local = (line: string) =>
+  runCommand('local', 'daos_local', line.split(' '), { cwd, env: { DAOS_LOCAL_DIR: service.dir }, timeoutMs: TIMEOUT_MS });
+const succeeds = async (line: string) => expect(await local(line)).toMatchObject({ code: 0, stderr: '' });
+const fails = async (line: string, message: RegExp) =>
+  expect(await local(line)).toMatchObject({ code: 1, stderr: expect.stringMatching(message) });
+const output = () => readFileSync(join(service.dir, 'log/daos_local.out'), 'utf8');
+
+async function writeAndCompare(): Promise<void> {
+  const body = randomBytes(1_500_000);
+  expect(await service.s3().outcome(`PUT /data/${objects.push(body) - 1}`, { body })).toBe('200');
+  for (const [key, data] of objects.entries()) expect((await service.s3().send(`GET /data/${key}`)).body.equals(data)).toBe(true);
+}
+
+/** Kills the system when the command has reached `step`, starts it, and repeats the command. */
+async function interrupted(line: string, step: string): Promise<void> {
+  const [from, command] = [output().length, local(line)];
+  let hasEnded = false;
+  void command.then(() => (hasEnded = true));
+  await until(() => hasEnded || output().includes(step, from), 50);
+  await service.kill();
+  expect((await command).stderr).toMatch(/run the command again/);
+  await start('');
+  await succeeds(line);
+}
+
+describe('daos_local on disks', () => {
+  it(
+    'exchanges one of two while it serves, resumes from the new one, and completes an interrupted replacement',
+    async () => {
+      await start('ab');
+      await writeAndCompare();
+      await fails('start --dir second --disk a --disk b', /in use by a running system/);
+      await succeeds('disk replace b c');
+      await writeAndCompare();
+
+      renameSync(join(cwd, 'a'), join(cwd, 'away'));
+      await until(() => output().includes('ended with 1'), 100);
+      await fails('start', /too few disks.* --disk \S+\/c --degraded/);
+      const { key } = service;
+      service = new LocalService(join(cwd, 'elsewhere'));
+      await start('c', '--degraded');
+      expect(service.key).toEqual(key);
+      await writeAndCompare();
+      await interrupted('disk replace disk0 away', 'formatting');
+      expect(readdirSync(join(cwd, 'away'))).not.toContain('engine.replaced');
+      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 1, next: null });
+      await writeAndCompare();
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'grows from two to four, and then starts with a damaged one',
+    async () => {
+      await start('ab', '--size=200MB');
+      await writeAndCompare();
+      await succeeds('disk add c');
+      await writeAndCompare();
+      await interrupted('disk add d', 'filling');
+      await succeeds('resize 2GB');
+      await service.stop();
+
+      writeFileSync(join(cwd, 'a/engine/scm/superblock'), 'damaged');
+      await start('abe');
+      expect(readdirSync(join(cwd, 'e'))).toEqual([]);
+      await writeAndCompare();
+      await fails('disk replace b e', /a is not in service/);
+      await succeeds('disk replace a');
+      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 1, disks: { length: 4 } });
+      await writeAndCompare();
+    },
+    TIMEOUT_MS,
+  );
+});
