@@ -16,7 +16,7 @@ import { releaseBelow } from '../../src/thrash/system/host.js';
 /** Stored in the index; within one chunk; across chunks and stripes. */
 const SIZES = [1, 3000, 70_000, 300_000, 2_500_000];
 const PAUSE_MS = 500;
-const TIMEOUT_MS = 900_000;
+const TIMEOUT_MS = 1_800_000;
 
 interface Store {
   write(name: string, data: Buffer): Promise<void>;

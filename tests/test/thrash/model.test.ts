@@ -1,6 +1,6 @@
 import { Coverage } from '../../src/thrash/coverage.js';
 import { generatePlan } from '../../src/thrash/generator.js';
-import { SERVER_FAULT, Conditions } from '../../src/thrash/model/conditions.js';
+import { SERVER_FAULT, UNREADABLE_MAPPING, Conditions } from '../../src/thrash/model/conditions.js';
 import { Contents } from '../../src/thrash/model/contents.js';
 import { HOT_FILES, bytesOf, treeOf, treeWith } from '../../src/thrash/model/files.js';
 import { OPERATIONS, operationNamed } from '../../src/thrash/operations/index.js';
@@ -47,6 +47,15 @@ it('a condition explains its own errors until the system has healed, and never a
   ]);
   conditions.healed();
   expect([conditions.explain('EIO', 5, 30), conditions.explain('EIO', 20, 30)]).toEqual([true, false]);
+});
+
+it('only a dead file system explains a crash, and only SIGBUS', () => {
+  const conditions = new Conditions(() => 10);
+  const explained = () => ['SIGBUS', 'SIGSEGV', 'SIGILL'].filter((signal) => conditions.explain(`daos_server.log: ${signal}`, 20, 30));
+  conditions.begin(SERVER_FAULT);
+  expect(explained()).toEqual([]);
+  conditions.begin(UNREADABLE_MAPPING);
+  expect(explained()).toEqual(['SIGBUS']);
 });
 
 describe('plans', () => {

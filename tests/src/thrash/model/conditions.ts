@@ -15,7 +15,9 @@ export const SERVER_FAULT = new RegExp(`^(?!${FILE_CALL.source})|${UNAVAILABLE.s
 /** A buffered change reports its error later, and a client takes a moment to notice that a fault has ended. */
 const AFTERMATH_MS = 5000;
 export const CRASH = /SIG(SEGV|ABRT|BUS|ILL|FPE|TRAP)/;
-/** Nothing explains these. */
+/** How the kernel reports an I/O error of a mapped file. */
+export const UNREADABLE_MAPPING = /^daos_(local|server).*SIGBUS/;
+/** No other condition explains these. */
 const BUG = new RegExp(`AssertionError|TypeError|RangeError|ReferenceError|SystemError|${CRASH.source}`);
 
 export class Conditions {
@@ -35,6 +37,7 @@ export class Conditions {
   }
 
   explain(error: string, startMs: number, endMs: number): boolean {
-    return !BUG.test(error) && this.all.some((one) => one.startMs <= endMs && one.endMs >= startMs && one.explains.test(error));
+    const able = BUG.test(error) ? this.all.filter(({ explains }) => explains === UNREADABLE_MAPPING) : this.all;
+    return able.some((one) => one.startMs <= endMs && one.endMs >= startMs && one.explains.test(error));
   }
 }

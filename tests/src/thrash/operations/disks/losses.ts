@@ -3,6 +3,7 @@ import { readdirSync } from 'node:fs';
 import { errorMessage } from '@daos/gurt';
 
 import { checkLossReported } from '../../checks/status.js';
+import { UNREADABLE_MAPPING } from '../../model/conditions.js';
 import { Violation } from '../../model/violation.js';
 import type { Bay } from '../../system/disk_host.js';
 import type { World } from '../../world.js';
@@ -43,6 +44,7 @@ function mountAgain(world: World, { path, drive }: Bay): void {
 /** All I/O fails for good, and the disk is replaced. */
 const diskDies = diskOperation('diskDies', 'fault', async (world, step, bay) => {
   const { host, servers } = world;
+  world.conditions.begin(UNREADABLE_MAPPING);
   bay.drive.device.unplug();
   await checkLossReported(world, bay);
   await serveWithout(world, step, bay);
@@ -60,6 +62,7 @@ const diskDropsOut = diskOperation('diskDropsOut', 'fault', async (world, step, 
   const { host, servers } = world;
   const failing = bay.drive;
   const writers = host.service.processes().filter(({ name }) => name !== 'daos_s3');
+  world.conditions.begin(UNREADABLE_MAPPING);
   servers.frozen(() => {
     bay.drive = servers.disks.newDrive(failing);
     failing.device.unplug();
