@@ -98,7 +98,7 @@ export class DiskChanges {
   /** The quorum of a mirror includes both disks, so neither can leave by a vote. */
   private splitMirror(leaving: number): Promise<void> {
     const { set, servers } = this;
-    this.tell(`restarting without ${set.name(leaving)}; clients wait meanwhile`);
+    this.tell(`restarting without ${set.name(leaving)}; requests wait or fail meanwhile`);
     return servers.inTurn(async () => {
       await servers.stop(set.slots);
       set.detach(leaving, 'it is being replaced');
