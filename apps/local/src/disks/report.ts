@@ -6,7 +6,7 @@ import { replaceCommand, resumeCommand } from './disk_servers.js';
 import type { Member } from './label.js';
 import { isMirror, isUnfinished, survivorOf } from './membership.js';
 import { spaceOf } from './paths.js';
-import { probe, problemOf, type Probe } from './probe.js';
+import { probe, problemOf, writeProblem, type Probe } from './probe.js';
 import { Ranks, type DiskPool } from './ranks.js';
 import { nameOf, readRecord, type DiskRecord } from './record.js';
 
@@ -40,12 +40,14 @@ export async function diskReport(folder: SystemFolder, info: PoolInfo | undefine
   const disks = await Promise.all(
     record.membership.members.map(async (member, slot) => {
       const path = nameOf(record, slot);
+      const outage = record.outages?.[slot];
       return statusOf(
         path,
         member,
         record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined,
         pool,
-        pool && record.outages?.[slot],
+        // A stopped system does not record a repair.
+        pool || outage === undefined ? outage : await writeProblem(path, PROBE_TIMEOUT_MS),
       );
     }),
   );
