@@ -109,7 +109,7 @@ export async function dcObjFetchLinkedAcross(
   const apart = all.flatMap(({ values, isDescribed }, index) => {
     const { obj } = entries[index] as ObjectDkey;
     const oid = isDescribed ? undefined : linkedId(obj.cont, values, link.idOffset);
-    return oid ? [{ obj: new DcObject(obj.cont, oid, false), index }] : [];
+    return oid && mayGetContent(obj.cont, oid, link) ? [{ obj: new DcObject(obj.cont, oid, false), index }] : [];
   });
   const arrays = apart.length === 0 ? [] : await readLinked(apart, [], link, options);
   for (const [i, { index }] of apart.entries()) all[index] = { ...(all[index] as Found), array: arrays[i]?.array };
@@ -161,6 +161,14 @@ function linkedId(cont: DcCont, [first]: readonly ObjFetched[], idOffset: number
   const oid = first && oidAt(first.data, idOffset);
   if (!oid || objectIdType(oid) !== ObjectType.ARRAY_BYTE || soleGroupOf(cont.uuid, oid) === undefined) return undefined;
   return objectIdClass(oid).allowedFailures >= cont.redundancyFactor ? oid : undefined;
+}
+
+/** Content under a lease needs a session on the array's target. The caller opens that when it asks the array itself. */
+function mayGetContent(cont: DcCont, oid: ObjectId, { grants }: Link): boolean {
+  if (!grants) return true;
+  const { group, shards } = soleGroupOf(cont.uuid, oid) as SoleGroup;
+  const places = computeGroup(cont, oid, group)?.filter((place) => isReadable(place) && shards.includes(place.shard)) ?? [];
+  return places.every((place) => grants.instanceAt(sessionTargetOf(place)));
 }
 
 /** A target may lack the array, or keep a stale shard of it from an earlier pool map. */
