@@ -4,6 +4,7 @@ import { join } from 'node:path';
 
 import { DaosError } from '@daos/common';
 import { ManualClock } from '@daos/gurt/testing';
+import { jest } from '@jest/globals';
 
 import {
   DeviceRole,
@@ -180,4 +181,16 @@ describe('a folder as a device', () => {
     await expect(deviceFolderRead(dir)).rejects.toMatchObject({ der });
     await expect(deviceFolderFormat(dir)).rejects.toMatchObject({ der });
   });
+});
+
+it('reports and returns a device that became faulty while SMD was full', () => {
+  const full = jest.spyOn(smd, 'transaction').mockImplementation(() => {
+    throw new DaosError('NOSPACE');
+  });
+  devices.setFaulty(OLD);
+  expect(derOf(() => devices.retire(OLD))).toBe('NOSPACE');
+  expect(devices.list()[0]).toMatchObject({ uuid: OLD, state: 'FAULTY', reported: 'EVICTED' });
+  full.mockRestore();
+  devices.retire(OLD);
+  expect(devices.replace(OLD, OLD).state).toBe('SETUP');
 });

@@ -1,5 +1,5 @@
 import { DaosError, type Uuid } from '@daos/common';
-import { systemClock, type Clock } from '@daos/gurt';
+import { assert, systemClock, type Clock } from '@daos/gurt';
 
 import { smdDevGetById, smdDevList, smdDevReplace, smdDevSetState, type SmdDevice } from '../smd/smd_device.js';
 import type { SmdDb } from '../smd/smd_db.js';
@@ -90,6 +90,15 @@ export class DeviceSet {
     this.get(uuid).declareFaulty('set faulty by an administrator');
   }
 
+  /** Makes a faulty device OUT, ready for `replace`. It can be repeated. SMD may have been full when the device failed, so it is written first. */
+  retire(uuid: Uuid): void {
+    const device = this.get(uuid);
+    if (device.state === 'OUT') return;
+    assert(device.state !== 'NORMAL', 'only a faulty device is retired');
+    if (this.inSmd(uuid)?.state === 'NORMAL') smdDevSetState(this.options.smd, uuid, 'FAULTY');
+    for (const state of ['TEARDOWN', 'OUT'] as const) device.moveTo(state, 'it is being replaced');
+  }
+
   /**
    * Puts `newUuid` in the place of `oldUuid`, or brings a device back when they are the same (without reintegrating its
    * targets: that is for whoever ordered it). The device goes to SETUP. DER_NONEXIST for an unknown old device; DER_INVAL
@@ -123,7 +132,9 @@ export class DeviceSet {
   private report(uuid: Uuid, row: SmdDevice | undefined): DeviceReport {
     const device = this.devices.get(uuid);
     const flags =
-      (device?.plugged ? DeviceFlag.PLUGGED : 0) | (row ? DeviceFlag.IN_USE : 0) | (row?.state === 'FAULTY' ? DeviceFlag.FAULTY : 0);
+      (device?.plugged ? DeviceFlag.PLUGGED : 0) |
+      (row ? DeviceFlag.IN_USE : 0) |
+      ([row?.state, device?.state].includes('FAULTY') ? DeviceFlag.FAULTY : 0);
     return {
       uuid,
       roles: device?.roles ?? 0,

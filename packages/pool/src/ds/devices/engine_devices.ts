@@ -188,9 +188,7 @@ export class EngineDevices {
   }
 
   private rebind(oldDevice: Uuid, newDevice: Uuid): void {
-    const old = this.device(oldDevice);
-    // it is out already if an earlier attempt could not write SMD
-    if (old.state !== 'OUT') for (const state of ['TEARDOWN', 'OUT'] as const) old.moveTo(state, 'it is being replaced');
+    this.opened().retire(oldDevice);
     this.opened().replace(oldDevice, newDevice).moveTo('NORMAL', 'its targets are bound to it');
     if (this.smd) this.devices.bind(this.smd);
     raiseRas(this.xs, {
