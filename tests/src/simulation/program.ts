@@ -57,8 +57,8 @@ const LIMITS: readonly SourceChange[] = [
   // Files with more shards than the pool has targets, as if restored from a larger pool.
   {
     file: 'common/dist/src/object/object_id_generate.js',
-    from: 'if (groups * found.groupSize > space.targetCount)',
-    to: 'if (found.groupSize > space.targetCount)',
+    from: 'if (groups * found.groupSize > space.targetCount',
+    to: 'if (found.groupSize > space.targetCount',
   },
   // All simulated targets share one registry.
   {

@@ -133,7 +133,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
 
   generateOid(user: ObjectId, type: number, create: ObjectCreateOptions = {}): ObjectId {
     this.check();
-    const { domainCount, targetCount } = this.dc.pool.map.space(this.dc.redundancyLevel);
+    const { domainCount, targetCount, drainingCount = 0 } = this.dc.pool.map.space(this.dc.redundancyLevel);
     return generateOid({
       user,
       type,
@@ -142,6 +142,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
       redundancyFactor: this.dc.redundancyFactor,
       domainCount,
       targetCount,
+      drainingCount,
     });
   }
 

@@ -26,6 +26,8 @@ export interface ClassSpace {
   readonly domainCount: number;
   /** Available targets. */
   readonly targetCount: number;
+  /** Further targets, which are being drained. They add no groups, but serve, so a class is not refused for lack of them. */
+  readonly drainingCount?: number;
   /** The container's `rd_fac`. */
   readonly redundancyFactor: number;
 }
@@ -73,7 +75,7 @@ function automaticClass(type: number, hints: number, space: ClassSpace): FittedC
 
 function checkFit(found: ObjectClass, groups: number, space: ClassSpace): void {
   if (found.groupSize > space.domainCount) throw tooFewDomains(found, space);
-  if (groups * found.groupSize > space.targetCount) {
+  if (groups * found.groupSize > space.targetCount + (space.drainingCount ?? 0)) {
     const needed = groups * found.groupSize;
     throw new DaosError('INVAL', `object class ${found.name} needs ${needed} targets, the pool has ${space.targetCount}`);
   }

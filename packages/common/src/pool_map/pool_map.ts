@@ -204,11 +204,15 @@ export class PoolMap {
   }
 
   /** Fault domains (at a redundancy level) and targets that a new object may count on. */
-  space(level: number): { readonly domainCount: number; readonly targetCount: number } {
+  space(level: number): { readonly domainCount: number; readonly targetCount: number; readonly drainingCount?: number } {
     let space = this.#spaces.get(level);
     if (!space) {
       const domainCount = this.domainsOf(this.faultLevel(level)).filter((domain) => domain.status !== ComponentStatus.NEW).length;
-      this.#spaces.set(level, (space = { domainCount, targetCount: this.activeTargetCount() }));
+      const drainingCount = this.targetsByStatus(ComponentStatus.DRAIN).length;
+      this.#spaces.set(
+        level,
+        (space = { domainCount, targetCount: this.activeTargetCount(), ...(drainingCount > 0 && { drainingCount }) }),
+      );
     }
     return space;
   }
