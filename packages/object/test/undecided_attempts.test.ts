@@ -47,7 +47,7 @@ function lostReply(change: (map: PoolMap, writers: Endpoint[]) => PoolMap, outco
 }
 
 describe.each(Object.entries(MODIFICATIONS))('%s whose reply is lost', (_, modify) => {
-  const absent = { outcome: Outcome.ABSENT, openedAt: 1n };
+  const absent = { outcome: Outcome.ABSENT, epoch: 0n, openedAt: 1n };
 
   it('is resent without a query to a leader that took part', async () => {
     const { obj, counts } = lostReply(
@@ -70,6 +70,24 @@ describe.each(Object.entries(MODIFICATIONS))('%s whose reply is lost', (_, modif
     expect(counts()).toEqual({ attempts: 2, queries: 2 });
   });
 
+  it.each([
+    ['is resent when the other target had returned before it began', 0, 2],
+    ['waits for a silent target when the other was still being reintegrated', 1, 4],
+  ])('%s', async (_, versionsBehind, queries) => {
+    let returnedAt = 0;
+    const { obj, counts } = lostReply(
+      (map, [first, other]) => {
+        const back = reintegrated(map, [other!]);
+        returnedAt = back.targetOf(other!.rank, other!.tag - targetTag(0))!.inOutVersion;
+        return after(back, [first!], MapOp.EXCLUDE);
+      },
+      (count, map) =>
+        count === 1 ? new DaosError('UNREACH') : { ...absent, epoch: BigInt(returnedAt - versionsBehind), mapVersion: map.version },
+    );
+    await modify(obj);
+    expect(counts()).toEqual({ attempts: 2, queries });
+  });
+
   it.each<[string, Answer, Answer]>([
     ['is unreachable', absent, new DaosError('UNREACH')],
     ['does not reply, and the other has forgotten it', { outcome: Outcome.FORGOTTEN }, new DaosError('TIMEDOUT')],
@@ -83,7 +101,7 @@ describe.each(Object.entries(MODIFICATIONS))('%s whose reply is lost', (_, modif
   it.each<[string, typeof drained, Answer]>([
     ['has deleted its shard', drained, new DaosError('NONEXIST')],
     ['has forgotten it', drained, { outcome: Outcome.FORGOTTEN, openedAt: 1n }],
-    ['has returned with a new device', reintegrated, { outcome: Outcome.ABSENT, openedAt: 1n << 63n }],
+    ['has returned with a new device', reintegrated, { ...absent, openedAt: 1n << 63n }],
   ])('has an unknown outcome when one former target lacks it and the other %s', async (_, change, answer) => {
     const { obj, counts } = lostReply(change, (count) => (count === 1 ? absent : answer));
     await expect(modify(obj)).rejects.toThrow(/DER_EP_OLD.*can no longer be determined/);

@@ -51,7 +51,9 @@ export class UndecidedAttempts {
       const results = await Promise.allSettled(asked.map((to) => pool.system.cart.call(to, OBJ_OUTCOME, { head }, options)));
       const applied = results.find((result) => result.status === 'fulfilled' && result.value.output.outcome === Outcome.APPLIED);
       if (applied?.status === 'fulfilled') return applied.value.output.epoch;
-      const verdicts = results.map((result) => (witnesses.length > 0 ? ofWitness(result, map.version) : ofFormerTarget(result, head)));
+      const witnessed = witnesses.length > 0 ? results : results.filter((result, i) => hadReturned(map, asked[i] as Endpoint, result));
+      const verdicts =
+        witnessed.length > 0 ? witnessed.map((one) => ofWitness(one, map.version)) : results.map((one) => ofFormerTarget(one, head));
       if (verdicts.includes('pending')) throw notReported(results);
       if (verdicts.includes('lost')) throw new DaosError('EP_OLD', 'the targets of an earlier attempt have no record of its outcome');
       this.writers?.delete(version);
@@ -70,6 +72,12 @@ function endpointsOf(triples: readonly number[]): Endpoint[] {
 function hasServedSince(map: PoolMap, { rank, tag }: Endpoint, version: number): boolean {
   const target = map.targetOf(rank, tag - targetTag(0));
   return target !== undefined && isInService(target) && target.inOutVersion <= version;
+}
+
+/** A client's map can be outdated. A target whose reintegration had ended before the first attempt is a witness all the same. */
+function hadReturned(map: PoolMap, writer: Endpoint, result: QueryResult): boolean {
+  const reply = result.status === 'fulfilled' ? result.value.output : undefined;
+  return reply?.outcome === Outcome.ABSENT && reply.epoch > 0n && hasServedSince(map, writer, Number(reply.epoch));
 }
 
 /** Nothing commits without the vote of a witness, and one that has the client's pool map refuses the attempts of older maps. */

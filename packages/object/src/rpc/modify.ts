@@ -191,7 +191,7 @@ export const Outcome = {
 
 const outcome = {
   outcome: f.u32,
-  /** Of a modification that was applied. */
+  /** Of a modification that was applied. For an absent one: a map version that the target had before it was begun, or 0, as before 0.7.0. */
   epoch: f.u64,
   /** The pool map that the target had before it looked. */
   mapVersion: f.u32,

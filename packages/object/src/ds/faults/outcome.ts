@@ -17,7 +17,10 @@ const OUTCOMES: Record<DtxStanding, number> = {
 export async function serveOutcome(target: ObjTarget, { input: { head } }: RpcRequest<{ head: ObjHead }>): Promise<RpcReply<ObjOutcome>> {
   const { pool, dtiClient: uuid, dtiHlc: hlc } = head;
   const { containerUuid: container } = await target.handleOf(head);
-  const { mapVersion, openedAt } = dsPoolChildLookup(target.xs, pool);
+  const child = dsPoolChildLookup(target.xs, pool);
+  const { mapVersion, openedAt } = child;
   const { standing, epoch } = await target.dtx.outcome({ pool, container }, { uuid, hlc });
-  return { output: { outcome: OUTCOMES[standing], epoch, mapVersion, openedAt } };
+  const outcome = OUTCOMES[standing];
+  const detail = outcome === Outcome.ABSENT ? BigInt(child.mapVersionAt?.(hlc) ?? 0) : epoch;
+  return { output: { outcome, epoch: detail, mapVersion, openedAt } };
 }

@@ -261,7 +261,7 @@ export class PoolChildren {
   setMapVersion({ pool, mapVersion }: MapVersionArgs): void {
     const shard = this.shards.get(pool);
     if (!shard || mapVersion <= shard.mapVersion) return;
-    shard.mapVersion = mapVersion;
+    shard.setMapVersion(mapVersion);
     if (shard.isOpen) for (const hook of this.mapHooks) hook(pool);
   }
 

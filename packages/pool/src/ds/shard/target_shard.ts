@@ -24,6 +24,8 @@ import { gcMetrics, ShardMetrics } from './shard_metrics.js';
 import type { ShardPlace } from './storage.js';
 import { poolTargetProps, type PoolTargetProps } from './target_props.js';
 
+/** Enough for the changes during one modification's attempts. */
+const MAP_CHANGES_MAX = 32;
 const log = getLogger('pool');
 
 /** A pool's shard on this target. */
@@ -34,6 +36,8 @@ export interface DsPoolChild {
   readonly openedAt: Epoch;
   /** Version of the pool map that this target knows; 0 before it got one. */
   readonly mapVersion: number;
+  /** A version that it already knew at a moment; 0 if it has no record of that time. */
+  mapVersionAt?(epoch: Epoch): number;
   /** Never cached by callers: they may change at any time. Defaults until the leader has sent them. */
   readonly props: PoolTargetProps;
   readonly lease: TargetLease;
@@ -81,6 +85,7 @@ export class TargetShard {
   private refusal: DaosError | undefined;
   /** What `query` reports during a rewrite. */
   private lastInfo: VosPoolInfo | undefined;
+  private readonly mapChanges: { readonly since: Epoch; readonly version: number }[] = [];
   private isDamaged = false;
   /** An I/O error has stopped its modifications, and it has not been opened since. */
   private hasFailed = false;
@@ -113,6 +118,15 @@ export class TargetShard {
 
   query(): VosPoolInfo {
     return !this.open && this.lastInfo ? this.lastInfo : this.child().vos.query();
+  }
+
+  setMapVersion(version: number): void {
+    this.mapVersion = version;
+    if (this.mapChanges.push({ since: this.host.hlc.get(), version }) > MAP_CHANGES_MAX) this.mapChanges.shift();
+  }
+
+  mapVersionAt(epoch: Epoch): number {
+    return this.mapChanges.findLast(({ since }) => since < epoch)?.version ?? 0;
   }
 
   setProps(props: PoolTargetProps): void {
@@ -347,6 +361,7 @@ function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | '
     ...parts,
     lease: shard.lease,
     isDetached: shard.isDetached,
+    mapVersionAt: (epoch) => shard.mapVersionAt(epoch),
     get mapVersion() {
       return shard.mapVersion;
     },
