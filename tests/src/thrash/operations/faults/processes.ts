@@ -10,8 +10,11 @@ interface Victim {
   readonly explains: RegExp;
 }
 
+/** A program cannot start without the agent, and says so. */
+const AGENT_FAULT = new RegExp(`${SERVER_FAULT.source}|no daos_agent is listening`);
+
 function daemons({ servers }: World): Victim[] {
-  return servers.deployment.daemons().map(({ name, pid }) => ({ name, pid, explains: SERVER_FAULT }));
+  return servers.deployment.daemons().map(({ name, pid }) => ({ name, pid, explains: name === 'daos_agent' ? AGENT_FAULT : SERVER_FAULT }));
 }
 
 /** The failure of a client explains only its own errors. */
