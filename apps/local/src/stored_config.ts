@@ -13,7 +13,7 @@ const engine = z.object({
   fabric_iface_port: count,
   storage: z.tuple([
     z.object({ scm_mount: z.string().optional(), scm_size: z.number().positive().default(SIZES_DEFAULT.scmGib) }),
-    z.object({ bdev_size: z.number().positive().default(SIZES_DEFAULT.dataGib) }),
+    z.object({ bdev_list: z.array(z.string()).optional(), bdev_size: z.number().positive().default(SIZES_DEFAULT.dataGib) }),
   ]),
 });
 const server = z.object({ port: count, mgmt_svc_replicas: z.array(z.string()).min(1), engines: z.tuple([engine], engine) });

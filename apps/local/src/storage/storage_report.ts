@@ -7,6 +7,7 @@ import type { PoolInfo } from '@daos/control';
 import { spaceOf } from '../disks/paths.js';
 import { diskReport, type DiskReport } from '../disks/report.js';
 import type { SystemFolder } from '../folder.js';
+import { readStoredServer } from '../stored_config.js';
 
 type DiskStatus = Omit<DiskReport['disks'][number], 'state'> & { readonly state: DiskReport['disks'][number]['state'] | 'full' };
 
@@ -26,9 +27,12 @@ export async function storageReport(folder: SystemFolder, pool: PoolInfo | undef
 async function fileSystemsOf(folder: SystemFolder): Promise<DiskStatus[]> {
   const engines = folder.readPlan().flatMap((server) => server.engines);
   const deviceOf = async (path: string): Promise<number | undefined> => (await stat(path).catch(() => undefined))?.dev;
+  // The pool's health covers the devices of a `dataTier` option.
+  const { bdev_list: listed = [] } = readStoredServer(folder.serverConfig(0)).engines[0].storage[1];
+  const tiers = listed.every((path) => path.endsWith('/engine0/data')) ? ['scm', 'data'] : ['scm'];
   const paths = new Map<number | string, string>();
   for (const engine of engines.map((_, index) => folder.engineStorage(index))) {
-    for (const tier of [join(engine, 'scm'), join(engine, 'data')]) {
+    for (const tier of tiers.map((name) => join(engine, name))) {
       const candidates = [join(folder.dir, 'storage'), engine, tier];
       const devices = await Promise.all(candidates.map(deviceOf));
       const path = candidates[devices.indexOf(devices.at(-1))] ?? tier;
