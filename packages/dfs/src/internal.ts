@@ -20,6 +20,7 @@ export {
   encodeOid,
   isDirectory,
   isFile,
+  isHistoryName,
 } from './layout.js';
 export { isInodeKey, isReference, sharedIdOf } from './namespace/shared_inodes.js';
 export { hintOf } from './rules/placement.js';

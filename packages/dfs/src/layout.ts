@@ -26,10 +26,16 @@ export const SUPERBLOCK_DKEY = Buffer.from('DFS_SB_METADATA');
 export const ROOT_NAME = Buffer.from('/');
 export const AKEY_INODE = Buffer.from('DFS_INODE');
 export const AKEY_SYMLINK = Buffer.from('DFS_SLINK');
+/** Of the root's entry: whether a keyspace keeps versions. */
+export const AKEY_VERSIONING = Buffer.from('DFS_VERSIONING');
+/** Entries of the superblock's object: the directories that hold the versions of keys, and the names of those keys. */
+export const HISTORY_NAMES = { table: Buffer.from('versions'), keys: Buffer.from('versioned_keys') } as const;
 export const XATTR_PREFIX = Buffer.from('x:');
 
 const SUPERBLOCK_MAGIC = 0xda05df50da05df50n;
 const SUPERBLOCK_VERSION = 2;
+/** Of a container with a version history, which the checker of an earlier client would take for leaked. */
+const HISTORY_SUPERBLOCK_VERSION = 3;
 export const LAYOUT_VERSION = 3;
 /** Of what POSIX has and DAOS's layout has not: hard links, special files, the sticky bit, access times. */
 export const EXTENSION_VERSION = 1;
@@ -99,6 +105,15 @@ export function encodeSuperblock(superblock: Superblock): { akey: string; value:
   });
 }
 
+/** The update of the superblock that keeps earlier clients from mounting the container. */
+export function historySuperblock(): [{ akey: string; type: 'single'; value: Buffer }] {
+  return [{ akey: 'DFS_SB_VERSION', type: 'single', value: littleEndian(HISTORY_SUPERBLOCK_VERSION, SUPERBLOCK_BYTES.DFS_SB_VERSION) }];
+}
+
+export function isHistoryName(name: Uint8Array): boolean {
+  return Object.values(HISTORY_NAMES).some((known) => known.equals(name));
+}
+
 /** True when the values, in the order of `SUPERBLOCK_AKEY_LIST`, are of no superblock at all: missing, or written over. */
 export function isSuperblockLost([magic, version, layout]: readonly Uint8Array[]): boolean {
   return !magic || !littleEndian(SUPERBLOCK_MAGIC, 8).equals(magic) || version?.length !== 2 || layout?.length !== 2;
@@ -112,7 +127,7 @@ export function decodeSuperblock(values: readonly Uint8Array[]): Superblock {
   const [magic, version, layout, chunk, oclass, dirClass, fileClass, mode, hints, extended] = values.map((value) => Buffer.from(value));
   if (!magic?.length) throw new DaosError('NONEXIST', 'the container has no DFS superblock: "daos filesystem fix-sb" rewrites it');
   if (magic.length !== 8 || magic.readBigUInt64LE() !== SUPERBLOCK_MAGIC) throw new DaosError('INVAL', 'wrong magic in the DFS superblock');
-  if (version?.length !== 2 || version.readUInt16LE() > SUPERBLOCK_VERSION)
+  if (version?.length !== 2 || version.readUInt16LE() > HISTORY_SUPERBLOCK_VERSION)
     throw new DaosError('INVAL', 'the DFS superblock is newer than this library');
   if (layout?.length !== 2 || layout.readUInt16LE() !== LAYOUT_VERSION)
     throw new DaosError('INVAL', 'the DFS layout version is not supported');

@@ -7,7 +7,7 @@ import { entryChange } from './entry.js';
 import { DfsError, dfsCall } from './error.js';
 import { checkedChunkSize, checkDefaultClasses, nowNs } from './file_system.js';
 import { AKEY_SYMLINK, OTYPE_FILE, ROOT_NAME, SPECIAL_TYPES, SUPERBLOCK_DKEY, S_IFDIR, S_IFLNK, S_IFMT, S_IFREG } from './layout.js';
-import { decodeSuperblock, isFile, isSuperblockLost, type Inode } from './layout.js';
+import { HISTORY_NAMES, decodeSuperblock, historySuperblock, isFile, isSuperblockLost, type Inode } from './layout.js';
 import { fetchSuperblock, insertRoot, newSuperblock, readRoots, writeSuperblock, type DfsFormat } from './mount.js';
 import type { PathLike } from './name.js';
 import { entryFetch } from './namespace/lookup.js';
@@ -34,6 +34,7 @@ export async function dfsRecreateSuperblock(container: Container, format: DfsFor
     checkDefaultClasses(container, superblock.directoryClass, superblock.fileClass);
     await object.punchDkey(undefined, SUPERBLOCK_DKEY);
     await writeSuperblock(object, superblock);
+    if (await entryFetch(object, HISTORY_NAMES.table)) await object.update(undefined, SUPERBLOCK_DKEY, historySuperblock());
     if (!(await entryFetch(object, ROOT_NAME))) await insertRoot(object, root);
   });
 }

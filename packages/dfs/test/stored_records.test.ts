@@ -3,9 +3,21 @@ import type { DaosObject, Transaction } from '@daos/client';
 
 import { keepDirectoryTimes, modifiedEpochOf } from '../src/directory_times.js';
 import { xattrKey } from '../src/entry.js';
-import { closedMark, decodeAnnotation, decodeImplicitMark, encodeAnnotation, implicitMark, isClosed } from '../src/keyspace/annotation.js';
+import {
+  FENCE_MARK,
+  closedMark,
+  decodeAnnotation,
+  decodeImplicitMark,
+  encodeAnnotation,
+  implicitMark,
+  isClosed,
+} from '../src/keyspace/annotation.js';
 import { Xattr } from '../src/keyspace/entries.js';
 import { UploadRecords } from '../src/keyspace/upload_records.js';
+import { KEPT_XATTR, decodeKept, encodeKept, keptName } from '../src/keyspace/versions/kept.js';
+import { decodeVersioning, encodeVersioning } from '../src/keyspace/versions/status.js';
+import { derivedStamp, impliedMarkerId, nullStamp, splitStamp, withStamp } from '../src/keyspace/versions/version_id.js';
+import { AKEY_VERSIONING, HISTORY_NAMES } from '../src/layout.js';
 import { fakeMount } from './fake_mount.js';
 
 describe('version 1 of the record of directory times', () => {
@@ -84,5 +96,46 @@ describe('version 1 of the records of a keyspace', () => {
     expect((await records.objectsOf(upload!)).map(({ hi, lo }) => `${hi}.${lo}`)).toEqual(['1.2', '3.4']);
     await put('uploads', 'cd', '{"version":2}');
     await expect(records.upload('cd')).rejects.toThrow(/has version 2/);
+  });
+});
+
+describe('version 1 of the records of the version history', () => {
+  const ADDRESS = '0000000000000007' + 'abababababababab';
+
+  it('has a status, and a mark that closes the keyspace to earlier releases only', () => {
+    const versioning = { status: 'suspended', sinceNs: 0x0102n } as const;
+    expect([encodeVersioning(versioning), FENCE_MARK].map((bytes) => bytes.toString('hex'))).toEqual([
+      '01020201000000000000',
+      '0102ffffffffffff1f00',
+    ]);
+    expect([decodeVersioning(Buffer.from('01020201000000000000', 'hex')), isClosed(FENCE_MARK)]).toEqual([versioning, false]);
+    expect(() => decodeVersioning(Buffer.from('02020201000000000000', 'hex'))).toThrow(/later release/);
+    expect([AKEY_VERSIONING, ...Object.values(HISTORY_NAMES)].map(String)).toEqual(['DFS_VERSIONING', 'versions', 'versioned_keys']);
+  });
+
+  it('has a stamp before the payload of an annotation', () => {
+    const [sample, stamp] = [`007374616d70000103${ADDRESS}6869`, { address: ADDRESS, isNull: true }];
+    expect(Buffer.from(withStamp(stamp, Buffer.from('hi'), true)).toString('hex')).toBe(sample);
+    expect(splitStamp(Buffer.from(sample, 'hex'))).toEqual({ stamp, payload: Buffer.from('hi'), isStale: true });
+  });
+
+  it('derives the same names and IDs', () => {
+    const content = { oid: { lo: 9n, hi: 7n }, size: 5, epoch: 0x0102030405060708n };
+    expect([String(keptName('d/k', ADDRESS)), nullStamp('d/k', 7n).address, derivedStamp(content).address, impliedMarkerId('d/k')]).toEqual(
+      [
+        'kRrFlnbPFbh5AF8G3VTAVv81Cx6Cj2Yx.0000000000000007abababababababab',
+        '00000000000000079e87c0f82b2a4c41',
+        '166612cdb8cc4000dbe933a446af9172',
+        '0000000000000000871157c2e03a79a8',
+      ],
+    );
+  });
+
+  it('has the record of a version', () => {
+    const sample =
+      '{"version":1,"position":"1f","isMarker":false,"retiredMs":6,"above":[{"inode":{"mode":16832,"uid":5,"gid":4},"acl":"Ag=="}]}';
+    const record = { position: 31n, isMarker: false, retiredMs: 6, above: [{ inode: { mode: 0o40700, uid: 5, gid: 4 }, acl: 'Ag==' }] };
+    expect([KEPT_XATTR, String(encodeKept(record)), decodeKept(Buffer.from(sample))]).toEqual(['daos.version', sample, record]);
+    expect(() => decodeKept(Buffer.from(sample.replace(':1,', ':2,')))).toThrow(/later release/);
   });
 });

@@ -24,6 +24,7 @@ import {
   decodeOid,
   encodeOid,
   hintOf,
+  isHistoryName,
   isReference,
   sharedIdOf,
   xattrKey,
@@ -123,7 +124,7 @@ export class MoreRedundancy implements Translation {
       const id = this.assign(oid, isRoot ? oid : { hi: BigInt(this.ids.size), lo }, isWide ? ClassHint.SHARDS_MAX : hintOf(hints, isFile));
       if (isRoot || !objectIdEquals(directory, superblock)) return;
       this.ids.set(objectIdToString(sharedIdOf(oid)), sharedIdOf(id));
-      this.sharedKeys.set(name.toString(), sharedName(sharedIdOf(id)));
+      this.sharedKeys.set(name.toString(), isHistoryName(name) ? name : sharedName(sharedIdOf(id)));
     });
   }
 

@@ -2,7 +2,9 @@ import type { Container } from '@daos/client';
 import { isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 
 import { UploadRecords } from '../keyspace/upload_records.js';
+import { HISTORY_NAMES } from '../layout.js';
 import { dfsMount } from '../mount.js';
+import { entryFetch } from '../namespace/lookup.js';
 import { markBelow } from './mark.js';
 import { relink } from './relink.js';
 
@@ -32,6 +34,12 @@ export async function dfsCheck(container: Container, options: DfsCheckOptions = 
   const named = new Set([files.root.oid, files.root.place.folder.oid, files.fs.orphans.tableOid].map(objectIdToString));
   const count = await markBelow(files.fs, files.root.oid, named, signal);
   report(`marked ${count + 1} files/directories`);
+  for (const name of Object.values(HISTORY_NAMES)) {
+    const top = await entryFetch(files.fs.shared, name);
+    if (!top) continue;
+    const marked = await markBelow(files.fs, top.oid, named.add(objectIdToString(top.oid)), signal);
+    if (name === HISTORY_NAMES.table) report(`marked ${marked} old versions and delete markers`);
+  }
   named.add(objectIdToString(container.namesOid));
   for await (const { oid } of container.names({ signal })) named.add(objectIdToString(oid));
   const records = new UploadRecords(files.fs);

@@ -6,12 +6,12 @@ import { DaosError, objectIdEquals, objectIdToString, type Epoch, type ObjectId 
 import { decodeByteText, forEachLimit } from '@daos/gurt';
 
 import { entryFetchXattrs } from '../entry.js';
-import { ROOT_NAME, isDirectory, isFile, type Inode } from '../layout.js';
+import { HISTORY_NAMES, ROOT_NAME, isDirectory, isFile, isHistoryName, type Inode } from '../layout.js';
 import { readRoots } from '../mount.js';
 import { isReference, sharedIdOf } from '../namespace/shared_inodes.js';
 import { pagesOf } from '../namespace/walk.js';
 import { effectiveTimes } from '../stat.js';
-import { treeChanges } from './tree_changes.js';
+import { idsOf, treeChanges } from './tree_changes.js';
 import { QUERIES_IN_FLIGHT, TreeView, type StoredEntry } from './tree_view.js';
 
 export interface PathChange {
@@ -51,7 +51,9 @@ export async function diffSnapshots(container: Container, { since, until, signal
     if (!changedPlaces.has(placeOf(entry))) for (const state of [older, newer]) state.add(entry);
     if (newer.isComplete(id)) wanted.delete(id);
   };
-  await newer.view.walk(superblock, visit, () => wanted.size === 0);
+  // Old versions have no path, and those that have changed are known by their entries.
+  const { value: tops = [] } = (await newer.view.entries(superblock, [HISTORY_NAMES.table]).next()) as { value?: StoredEntry[] };
+  await newer.view.walk(superblock, visit, () => wanted.size === 0, idsOf(tops));
   const kept = [...touched].filter((id) => older.inodes.has(id) && newer.inodes.has(id));
   const moved = kept.filter((id) => [...newer.linksOf(id).keys()].some((place) => !older.linksOf(id).has(place)));
   for (const state of [older, newer]) await state.readTimes(kept);
@@ -92,7 +94,7 @@ class State {
       this.holders.set(id, entry);
     }
     const isSharedInode = objectIdEquals(entry.directory, this.superblock) && !entry.name.equals(ROOT_NAME);
-    if (!isSharedInode) this.links.set(id, this.linksOf(id).set(placeOf(entry), entry));
+    if (!isSharedInode || isHistoryName(entry.name)) this.links.set(id, this.linksOf(id).set(placeOf(entry), entry));
   }
 
   /** By place. */
@@ -140,7 +142,7 @@ class State {
       at && names.length <= this.links.size;
       [at] = this.linksOf(identityOf(at.directory)).values()
     ) {
-      if (objectIdEquals(at.directory, this.superblock)) return `/${names.reverse().join('/')}`;
+      if (objectIdEquals(at.directory, this.superblock)) return isHistoryName(at.name) ? undefined : `/${names.reverse().join('/')}`;
       names.push(decodeByteText(at.name));
     }
     return undefined;

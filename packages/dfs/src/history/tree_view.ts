@@ -44,12 +44,17 @@ export class TreeView {
     }
   }
 
-  /** Visits the entries breadth first, until `isDone`. An inode does not know its entries, so this is the only way to find them. */
-  async walk(superblock: ObjectId, visit: (entry: StoredEntry) => void, isDone: () => boolean = () => false): Promise<void> {
+  /** Visits the entries breadth first, until `isDone`. An inode does not know its entries, so this is the only way to find them. It does not enter the directories with the `skipped` IDs. */
+  async walk(
+    superblock: ObjectId,
+    visit: (entry: StoredEntry) => void,
+    isDone: () => boolean = () => false,
+    skipped: Iterable<string> = [],
+  ): Promise<void> {
     if (isDone()) return;
     await walkTree<StoredEntry>(superblock, {
       order: 'breadthFirst',
-      seen: new Set(),
+      seen: new Set(skipped),
       list: (oid) => this.list(oid),
       visit: (entries) => {
         for (const entry of entries) visit(entry);

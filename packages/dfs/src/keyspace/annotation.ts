@@ -5,6 +5,7 @@ import { decodeOid, encodeOid, isDirectory, littleEndian, type Inode } from '../
 import { Access, isStuck, permits, type Permissions, type User } from '../rules/access.js';
 import { effectiveTimes, type Times } from '../stat.js';
 import type { Entry } from './entries.js';
+import { splitStamp, type Stamp } from './versions/version_id.js';
 
 const VERSION = 1;
 /** An annotation: the version, the content that it describes, and the caller's payload. */
@@ -28,21 +29,42 @@ export interface KeyInfo extends ContentVersion {
   readonly pathCtimeNs: bigint;
   readonly uid: number;
   readonly file: Permissions;
-  /** The directories of the key, from the root down. */
+  /** The directories of the key, from the root down. Those of an old version may be gone. */
   readonly above: readonly Permissions[];
   readonly annotation: Buffer | undefined;
   /** The file was written or copied since it was annotated, so the annotation describes other content. */
   readonly isAnnotationStale: boolean;
+  /** Undefined unless it was stored with the present content. */
+  readonly stamp?: Stamp | undefined;
+  /** Where the keyspace keeps versions. `list` leaves it out. */
+  readonly version?: Version | undefined;
 }
 
-export function canRead(user: User, { file, above }: KeyInfo): boolean {
-  return permits(user, file, Access.READ) && above.every((directory) => permits(user, directory, Access.SEARCH));
+export interface Version {
+  readonly id: string;
+  /** It stands for a deletion, and has no data. */
+  readonly isMarker: boolean;
+  /** When it entered the history, and the directories that the key had then. The current file has neither. */
+  readonly retiredMs?: number;
+  readonly formerAbove?: readonly Permissions[];
 }
 
-export function canRemove(user: User, { file, above }: KeyInfo): boolean {
-  const parent = above.at(-1);
-  const isReached = above.every((directory) => permits(user, directory, Access.SEARCH));
-  return isReached && parent !== undefined && permits(user, parent, Access.WRITE) && !isStuck(user, parent, file);
+/** An old version takes the permissions of its directories both as they are and as they were. */
+export function canReach(user: User, { above, version }: KeyInfo): boolean {
+  const isSearchable = (directory: Permissions): boolean => permits(user, directory, Access.SEARCH);
+  return above.every(isSearchable) && (version?.formerAbove?.every(isSearchable) ?? true);
+}
+
+export function canRead(user: User, info: KeyInfo): boolean {
+  return permits(user, info.file, Access.READ) && canReach(user, info);
+}
+
+export function canRemove(user: User, info: KeyInfo): boolean {
+  const { file, above, version } = info;
+  const former = version?.formerAbove;
+  const parents = [former?.at(-1), former && former.length > above.length ? undefined : above.at(-1)].filter((one) => one !== undefined);
+  const admits = (parent: Permissions): boolean => permits(user, parent, Access.WRITE) && !isStuck(user, parent, file);
+  return canReach(user, info) && parents.length > 0 && parents.every(admits);
 }
 
 export function encodeAnnotation({ oid, size, epoch }: ContentVersion, payload: Uint8Array): Buffer {
@@ -87,6 +109,8 @@ export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch 
   const changedNs = isDirectory(inode) && mtimeNs > ctimeNs ? mtimeNs : ctimeNs;
   // An empty file keeps no epoch: a rollback gives it one, and aggregation takes that away again.
   const isSameContent = stored?.epoch === maxEpoch || (stored?.size === 0 && size === 0n);
+  const isBound = stored !== undefined && isSameContent && objectIdEquals(stored.oid, inode.oid);
+  const own = stored && splitStamp(stored.payload);
   return {
     key,
     oid: inode.oid,
@@ -98,8 +122,9 @@ export function infoOf({ key, above }: Location, entry: Entry, { size, maxEpoch 
     uid: inode.uid,
     file: entry,
     above,
-    annotation: stored?.payload,
-    isAnnotationStale: stored !== undefined && (!isSameContent || !objectIdEquals(stored.oid, inode.oid)),
+    annotation: own?.payload,
+    isAnnotationStale: own !== undefined && (!isBound || own.isStale),
+    stamp: isBound ? own?.stamp : undefined,
   };
 }
 
@@ -121,6 +146,15 @@ export function closedMark(untilMs: number): Buffer {
   return Buffer.concat([Buffer.of(VERSION, MarkKind.CLOSED), littleEndian(untilMs, 8)]);
 }
 
+/** Of the root of a keyspace that keeps versions. To a running gateway of an earlier release, it is closed for good. */
+export const FENCE_MARK = closedMark(Number.MAX_SAFE_INTEGER);
+
 export function isClosed(mark: Buffer | undefined): boolean {
-  return mark?.length === 10 && mark[0] === VERSION && mark[1] === MarkKind.CLOSED && Date.now() < mark.readBigUInt64LE(2);
+  return (
+    mark?.length === 10 &&
+    !mark.equals(FENCE_MARK) &&
+    mark[0] === VERSION &&
+    mark[1] === MarkKind.CLOSED &&
+    Date.now() < mark.readBigUInt64LE(2)
+  );
 }

@@ -2,11 +2,12 @@ import type { ArrayLink, DaosObject, SmallArray, Tx, UpdateIod } from '@daos/cli
 
 import { iodOfAccess, xattrKey } from '../entry.js';
 import type { FileSystem } from '../file_system.js';
-import { isDirectory, isFile, type Inode } from '../layout.js';
+import { AKEY_VERSIONING, ROOT_NAME, isDirectory, isFile, type Inode } from '../layout.js';
 import { LINK_XATTR } from '../links/container_link.js';
 import { Fields, intact, lookUp, type Entry as NamedEntry } from '../namespace/lookup.js';
 import { sharedName } from '../namespace/shared_inodes.js';
 import { ACCESS_ACL, DEFAULT_ACL } from '../rules/acl.js';
+import type { KeyPath } from './key.js';
 
 /** The extended attributes that are read with an entry. */
 export const Xattr = {
@@ -18,6 +19,7 @@ export const Xattr = {
 } as const;
 
 const FIELDS = new Fields(Object.values(Xattr), false);
+const ROOT_FIELDS = new Fields(FIELDS.xattrs, false, AKEY_VERSIONING);
 /** The other attributes belong to directories. */
 export const FILE_FIELDS = new Fields([Xattr.annotation, Xattr.acl], false);
 
@@ -36,6 +38,11 @@ export function kindOf({ inode, link }: Entry): 'file' | 'directory' | 'other' {
   return isFile(inode) ? 'file' : isDirectory(inode) && !link ? 'directory' : 'other';
 }
 
+/** Whether the entry has the type of the key. */
+export function isKeyOf(path: KeyPath, entry: Entry | undefined): entry is Entry {
+  return entry !== undefined && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
+}
+
 export async function fetchEntries(
   { shared }: FileSystem,
   directory: DaosObject,
@@ -48,7 +55,7 @@ export async function fetchEntries(
 }
 
 export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Buffer, tx: Tx): Promise<Entry | undefined> {
-  return (await fetchEntries(fs, directory, [name], tx))[0];
+  return (await fetchEntries(fs, directory, [name], tx, name.equals(ROOT_NAME) ? ROOT_FIELDS : FIELDS))[0];
 }
 
 /** Most entries are files, so only directories are read again with all attributes. Each entry is read at a moment of its own. */
@@ -66,6 +73,7 @@ export function guardOf(entry: Entry): UpdateIod[] {
     type: 'single',
     value: entry[name] ?? null,
   }));
+  if (entry.dkey.equals(ROOT_NAME)) xattrs.push({ akey: AKEY_VERSIONING, type: 'single', value: entry.named.record ?? null });
   return [iodOfAccess(entry.inode), ...xattrs];
 }
 

@@ -2,6 +2,7 @@
 import { isDirectory } from '../layout.js';
 import { Access, permits, type Permissions, type User } from '../rules/access.js';
 import { aclIds, isAcl } from '../rules/acl.js';
+import type { KeyInfo } from './annotation.js';
 
 /** Comparing two ACLs takes the cube of their IDs in time. Beyond this many, a copy is private. */
 const COMPARED_IDS_MAX = 32;
@@ -23,11 +24,23 @@ export interface Exposure {
   readonly barriers?: readonly Barrier[] | undefined;
 }
 
+export function barrierOf({ inode: { mode, uid, gid }, acl }: Permissions): Barrier {
+  return { inode: { mode, uid, gid }, acl: acl?.toString('base64') };
+}
+
+export function permissionsOf({ inode, acl }: Barrier): Permissions {
+  return { inode, acl: acl === undefined ? acl : Buffer.from(acl, 'base64') };
+}
+
+/** The directories that a version had when it was replaced, except those that are now as they were. The first `depth` present ones count. */
+export function formerBarriers({ above, version }: KeyInfo, depth = above.length): Permissions[] {
+  const textOf = (directory: Permissions | undefined): string | undefined => directory && JSON.stringify(barrierOf(directory));
+  return (version?.formerAbove ?? []).filter((former, i) => i >= depth || textOf(former) !== textOf(above[i]));
+}
+
 /** `directories`: those above the source that are not above the copy. The group bits of a file with an ACL are only its mask. */
 export function exposureOfCopy(file: Permissions, directories: readonly Permissions[] = []): Exposure {
-  const barriers = [file, ...directories]
-    .filter((source) => !usersOf([source])?.every((user) => passes(user, source)))
-    .map(({ inode: { mode, uid, gid }, acl }) => ({ inode: { mode, uid, gid }, acl: acl?.toString('base64') }));
+  const barriers = [file, ...directories].filter((source) => !usersOf([source])?.every((user) => passes(user, source))).map(barrierOf);
   const { mode } = file.inode;
   return { granted: 0, denied: mode & 0o004 ? 0 : mode & 0o040 && !file.acl ? 0o007 : 0o077, barriers };
 }
@@ -59,7 +72,7 @@ export function mayOwn(uid: number, exposure: Exposure | undefined): boolean {
 }
 
 function sourcesOf(exposure: Exposure | undefined): Permissions[] {
-  return (exposure?.barriers ?? []).map(({ inode, acl }) => ({ inode, acl: acl === undefined ? acl : Buffer.from(acl, 'base64') }));
+  return (exposure?.barriers ?? []).map(permissionsOf);
 }
 
 function passes(user: User, entry: Permissions): boolean {

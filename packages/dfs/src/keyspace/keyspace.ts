@@ -1,28 +1,33 @@
-import type { ArrayLink, Container, Tx } from '@daos/client';
+import type { Container, Tx } from '@daos/client';
 import type { Epoch } from '@daos/common';
 
 import type { Dfs } from '../dfs.js';
-import { entryChange } from '../entry.js';
 import { DfsError } from '../error.js';
-import { nowNs, type FileSystem } from '../file_system.js';
+import type { FileSystem } from '../file_system.js';
 import type { Inode } from '../layout.js';
 import { dfsMount } from '../mount.js';
 import { FileLink } from '../namespace/lookup.js';
 import { Access, requireAccess, type User } from '../rules/access.js';
-import { decodeAnnotation, encodeAnnotation, type KeyInfo, type Location } from './annotation.js';
+import { annotateKey, type AnnotateOptions } from './annotate.js';
+import { decodeAnnotation, type KeyInfo } from './annotation.js';
 import { BLOCK_BYTES, readBlocks, type Chunks } from './blocks.js';
-import { FILE_FIELDS, Xattr, kindOf, type Entry } from './entries.js';
-import { exposedMode, type Exposure } from './exposure.js';
-import { parseKey, type KeyPath } from './key.js';
+import { kindOf, type Entry } from './entries.js';
+import type { Exposure } from './exposure.js';
+import { parseKey } from './key.js';
 import { ListingPage, type ListRequest, type ListResult } from './listing.js';
 import { NameIndex } from './name_index.js';
-import { Paths, type Walk } from './paths.js';
-import { Publisher, currentInfo, type Condition, type Publication } from './publish.js';
+import { Paths } from './paths.js';
+import { Publisher, type Condition, type Publication } from './publish.js';
 import { VersionReader } from './reader.js';
 import { Remover } from './removal.js';
 import { stage, type Staged } from './unnamed.js';
 import type { Part, Upload } from './upload_records.js';
 import { Uploads, type PartSource } from './uploads.js';
+import { changeWithCopy } from './versions/copies.js';
+import { Deleter, type Deleted, type Deletion } from './versions/deletion.js';
+import { findVersion } from './versions/find.js';
+import { VersionPage, type VersionListRequest, type VersionListResult } from './versions/listing.js';
+import { setVersioning, versioningOf, type VersioningStatus } from './versions/status.js';
 
 /** Content up to this size, and up to one chunk, is stored by the commit that names it. */
 export const INLINE_BYTES_MAX = 256 * 1024;
@@ -37,6 +42,15 @@ export interface OpenKey {
   close(): Promise<void>;
 }
 
+export interface KeyOpenOptions {
+  /** The caller will read all of it, so a small file is read at once. */
+  readonly isWhole?: boolean;
+  /** By default the latest version. */
+  readonly versionId?: string | undefined;
+  /** A delete marker is returned, without data. By default it counts as absent. */
+  readonly findsMarker?: boolean;
+}
+
 /** What was read of a key at an epoch. */
 interface Version {
   readonly info: KeyInfo;
@@ -45,7 +59,7 @@ interface Version {
   readonly content: Buffer | undefined;
 }
 
-export interface PutRequest {
+export interface PutRequest extends Pick<Publication, 'proposedId'> {
   /** The exact length of `data`, if it is known. If reading `data` throws, nothing is stored. */
   readonly size: number | undefined;
   /** A chunk is not used after the next one was requested. */
@@ -56,14 +70,7 @@ export interface PutRequest {
   readonly exposure?: Exposure | undefined;
 }
 
-export interface AnnotateOptions {
-  /** Also sets the modification time. */
-  readonly setsTime: boolean;
-  /** Changes the mode, which takes the owner of the file. */
-  readonly exposure?: Exposure | undefined;
-}
-
-export interface CompleteRequest {
+export interface CompleteRequest extends Pick<Publication, 'proposedId'> {
   /** Returns the parts to join, in order, or throws. It may be called more than once. */
   readonly select: (parts: readonly Part[]) => Promise<readonly Part[]>;
   /** Called after the last `select`, as is `exposure`. */
@@ -81,6 +88,7 @@ export class Keyspace {
   private readonly paths: Paths;
   private readonly publisher: Publisher;
   private readonly remover: Remover;
+  private readonly deleter: Deleter;
   private readonly uploads: Uploads;
   private readonly index: NameIndex;
 
@@ -90,6 +98,7 @@ export class Keyspace {
     this.paths = new Paths(fs, this.index);
     this.publisher = new Publisher(fs);
     this.remover = new Remover(fs, this.paths);
+    this.deleter = new Deleter(fs, this.paths, this.publisher, this.remover);
     this.uploads = new Uploads(fs);
     fs.session.usesLease = true;
     if (fs.writable) fs.orphans.start();
@@ -114,49 +123,59 @@ export class Keyspace {
     return (await this.paths.read((walk) => walk.root())).entry.inode.uid;
   }
 
-  /** Undefined when the key does not exist. `isWhole`: the caller will read all of it, so a small file is read at once. */
-  async open(key: string, user: User, { isWhole = false } = {}): Promise<OpenKey | undefined> {
+  /** Undefined for a keyspace that has never kept versions. */
+  async versioning(): Promise<VersioningStatus | undefined> {
+    return (await this.paths.read(versioningOf))?.status;
+  }
+
+  /** It applies to the next operation of every client. From the first call on, clients before 0.7.0 cannot mount the container. */
+  setVersioning(status: VersioningStatus): Promise<void> {
+    return this.paths.change((walk, change) => setVersioning(walk, change, status), false);
+  }
+
+  /** Undefined when the key, or that version of it, does not exist. */
+  async open(
+    key: string,
+    user: User,
+    { isWhole = false, versionId, findsMarker = false }: KeyOpenOptions = {},
+  ): Promise<OpenKey | undefined> {
+    const { fs } = this;
     const path = parseKey(key);
-    const found = await this.paths.read(async (walk) => {
-      const { entry, location } = await find(walk, path, user, isWhole ? FileLink.CONTENT : FileLink.STAT);
-      if (!entry) return undefined;
-      requireAccess(user, entry, Access.READ, key);
-      return this.readVersion(entry, location, walk.tx, isWhole);
+    const found = await this.paths.read(async (walk): Promise<Version | undefined> => {
+      const { tx } = walk;
+      let content: Buffer | undefined;
+      // The likely content of a small file is read together with its size.
+      const readAhead = async (entry: Entry): Promise<void> => void (content = await readSmall(fs, entry, tx));
+      const link = isWhole ? FileLink.CONTENT : FileLink.STAT;
+      const version = await findVersion(fs, walk, { path, user, versionId, link, readAhead: isWhole ? readAhead : undefined });
+      if (!version || (version.info.version?.isMarker && !findsMarker)) return undefined;
+      const { entry, info } = version;
+      if (!info.version?.isMarker) requireAccess(user, entry, Access.READ, key);
+      return { info, inode: entry.inode, at: tx.epoch, content: content?.length === info.size ? content : undefined };
     });
     return found && this.opened(found);
   }
 
-  private async readVersion(entry: Entry, location: Location, tx: Tx, isWhole: boolean): Promise<Version | undefined> {
-    const { fs } = this;
-    const { inode } = entry;
-    const array = kindOf(entry) === 'file' ? fs.openFileArray(inode, 'ro') : undefined;
-    const known = isWhole ? entry.small?.content : undefined;
-    const likelySize = isWhole && array && !known ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
-    const content = likelySize > 0 && likelySize <= INLINE_BYTES_MAX ? Buffer.allocUnsafe(likelySize) : undefined;
-    const [info] = await Promise.all([
-      currentInfo(fs, location, entry, tx, array),
-      content && array?.read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx }),
-    ]);
-    return info && { info, inode, at: tx.epoch, content: known ?? (info.size === likelySize ? content : undefined) };
-  }
-
-  /** Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. */
-  async put(key: string, user: User, { size, data, annotation, condition, exposure }: PutRequest): Promise<void> {
-    const request = { path: parseKey(key), user, condition, exposure };
+  /**
+   * Stores a key atomically and durably. A key that ends in a slash is a directory, and has no data. Returns the ID of the version, where
+   * the keyspace keeps versions.
+   */
+  async put(key: string, user: User, { size, data, annotation, condition, exposure, proposedId }: PutRequest): Promise<string | undefined> {
+    const { fs, paths, publisher } = this;
+    const request = { path: parseKey(key), user, condition, exposure, proposedId };
     if (request.path.isDirectory && size !== 0)
       throw new DfsError('EINVAL', 'put', key, 'a key that ends in "/" is a directory: it has no data');
-    const store = async (source: Chunks): Promise<void> =>
-      stage(this.fs, await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
+    const store = async (source: Chunks): Promise<string | undefined> =>
+      stage(fs, await this.parentFor(request), source, (staged) => this.publish(request, staged, annotation()));
     if (size === undefined || size > INLINE_BYTES_MAX) return store(Buffer.isBuffer(data) ? [data] : data);
     const content = Buffer.isBuffer(data) ? data : await collect(data, size);
-    if (request.path.isDirectory) return this.paths.change((walk, change) => this.publisher.directory(walk, change, request, annotation()));
-    const isStored = await this.paths.change(async (walk, change) => {
+    if (request.path.isDirectory) return paths.change((walk, change) => publisher.directory(walk, change, request, annotation()));
+    const stored = await changeWithCopy(fs, paths, async (walk, change, copy) => {
       const { directory } = await walk.to(request.path.parents, user, key);
-      if (size > this.fs.chunkSizeOf(directory.entry.inode)) return false;
-      await this.publisher.file(walk, change, request, content, annotation());
-      return true;
+      if (size > fs.chunkSizeOf(directory.entry.inode)) return undefined;
+      return { versionId: await publisher.file(walk, change, request, { data: content, annotation: annotation() }, copy) };
     });
-    if (!isStored) await store([content]);
+    return stored ? stored.versionId : store([content]);
   }
 
   /** Throws what `put` would throw because of the key, its permissions or the condition. */
@@ -171,34 +190,18 @@ export class Keyspace {
     options: AnnotateOptions,
     update: (current: KeyInfo) => Uint8Array,
   ): Promise<KeyInfo | undefined> {
-    const { setsTime, exposure } = options;
     const path = parseKey(key);
-    return this.paths.change(async (walk, { tx }) => {
-      const { entry, location } = await find(walk, path, user);
-      if (!entry) return undefined;
-      const { mode, uid } = entry.inode;
-      const isOwner = user.uid === 0 || user.uid === uid;
-      if (!exposure || !isOwner) requireAccess(user, entry, Access.WRITE, key);
-      if (!isOwner && exposedMode(entry, exposure) !== mode)
-        throw new DfsError('EACCES', 'chmod', key, `only uid ${uid} can change its mode`);
-      const info = await currentInfo(this.fs, location, entry, tx);
-      if (!info) return undefined;
-      const value = encodeAnnotation(info, update(info));
-      const [timeNs, newMode] = [nowNs(), exposedMode(entry, exposure)];
-      // The age of a key counts from its ctime and those of its directories, so an annotation alone changes none of them.
-      const ofFile = {
-        ...(setsTime && { ctimeNs: timeNs, objectHlc: info.epoch }),
-        ...(newMode !== mode && { ctimeNs: timeNs, mode: newMode }),
-      };
-      const fields = { ...(setsTime && { mtimeNs: timeNs }), ...(!path.isDirectory && ofFile) };
-      await entryChange(tx, entry.holder, entry.dkey, fields, [[Xattr.annotation, value]]);
-      return info;
-    });
+    return this.paths.change((walk, { tx }) => annotateKey(this.fs, walk, tx, { ...options, path, user, update }));
   }
 
-  /** A key that does not exist is no error. */
-  async remove(key: string, user: User, condition?: Condition): Promise<void> {
-    return this.remover.remove({ path: parseKey(key), user, condition });
+  /** A key or version that does not exist is no error. When the latest version is removed by its ID, the one before it becomes current. */
+  async remove(
+    key: string,
+    user: User,
+    condition?: Condition,
+    version: Pick<Deletion, 'versionId' | 'sparesLatest'> = {},
+  ): Promise<Deleted | undefined> {
+    return this.deleter.delete({ path: parseKey(key), user, condition, ...version });
   }
 
   /**
@@ -220,6 +223,11 @@ export class Keyspace {
 
   async list(user: User, request: ListRequest): Promise<ListResult> {
     return new ListingPage(this.fs, this.index, user, request).read(this.paths);
+  }
+
+  /** Without versioning, each key has the one version `null`. */
+  async listVersions(user: User, request: VersionListRequest): Promise<VersionListResult> {
+    return new VersionPage(this.fs, this.index, this.paths, user, request).read();
   }
 
   async createUpload(key: string, user: User, note: string): Promise<Upload> {
@@ -250,9 +258,14 @@ export class Keyspace {
     return this.uploads.putPart(upload, source, this.dfs.root.inode);
   }
 
-  async completeUpload(upload: Upload, user: User, { select, annotation, condition, exposure }: CompleteRequest): Promise<void> {
-    const request = { path: parseKey(upload.key), user, condition };
-    await this.uploads.complete(upload, await this.parentFor(request), select, (staged) =>
+  /** Returns what `put` returns. */
+  async completeUpload(
+    upload: Upload,
+    user: User,
+    { select, annotation, condition, exposure, proposedId }: CompleteRequest,
+  ): Promise<string | undefined> {
+    const request = { path: parseKey(upload.key), user, condition, proposedId };
+    return this.uploads.complete(upload, await this.parentFor(request), select, (staged) =>
       this.publish({ ...request, exposure: exposure?.() }, staged, annotation()),
     );
   }
@@ -300,8 +313,10 @@ export class Keyspace {
     return (await this.paths.read((walk) => this.publisher.target(walk, request))).directory.entry.inode;
   }
 
-  private publish(request: Publication, staged: Staged, annotation: Uint8Array): Promise<void> {
-    return this.paths.change((walk, change) => this.publisher.file(walk, change, request, staged, annotation));
+  private publish(request: Publication, data: Staged, annotation: Uint8Array): Promise<string | undefined> {
+    return changeWithCopy(this.fs, this.paths, (walk, change, copy) =>
+      this.publisher.file(walk, change, request, { data, annotation }, copy),
+    );
   }
 
   private async managesUploads({ uid }: User): Promise<boolean> {
@@ -309,11 +324,14 @@ export class Keyspace {
   }
 }
 
-async function find(walk: Walk, path: KeyPath, user: User, link?: ArrayLink): Promise<{ entry: Entry | undefined; location: Location }> {
-  const { directory, above, missing } = await walk.to(path.parents, user, path.key);
-  const entry = missing.length === 0 ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_FIELDS, link) : undefined;
-  const isKey = entry && kindOf(entry) === (path.isDirectory ? 'directory' : 'file');
-  return { entry: isKey ? entry : undefined, location: { key: path.key, above } };
+/** As much as the annotation says that the file has, if that is little. */
+async function readSmall(fs: FileSystem, entry: Entry, tx: Tx): Promise<Buffer | undefined> {
+  if (entry.small?.content) return entry.small.content;
+  const likelySize = kindOf(entry) === 'file' ? (decodeAnnotation(entry.annotation)?.size ?? 0) : 0;
+  if (likelySize === 0 || likelySize > INLINE_BYTES_MAX) return undefined;
+  const content = Buffer.allocUnsafe(likelySize);
+  await fs.openFileArray(entry.inode, 'ro').read({ idx: 0n, nr: BigInt(likelySize) }, content, { tx });
+  return content;
 }
 
 /** `size` is the exact length of `data`. */

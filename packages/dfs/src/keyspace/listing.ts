@@ -9,11 +9,11 @@ import { fetchEntry, fetchListed, kindOf, type Entry } from './entries.js';
 import { KEY_BYTES_MAX, fromByteString, isName, toByteString, type ByteString } from './key.js';
 import { lowerBound, type NameIndex } from './name_index.js';
 import type { Paths } from './paths.js';
-import { currentInfo } from './publish.js';
+import { currentInfo } from './sizes.js';
 import { holdsKey } from './trees.js';
 
 /** Sorts after every key that starts with what precedes it: UTF-8 has no such byte. */
-const END = '\xff';
+export const END = '\xff';
 const BATCH_NAMES_MIN = 16;
 /** Batches start small, because their first subdirectory may fill the page. */
 const FIRST_BATCH_NAMES_MAX = 32;
@@ -238,8 +238,7 @@ export class ListingPage {
   }
 
   private commonPrefixOf(key: ByteString): ByteString | undefined {
-    const at = this.delimiter === '' ? -1 : key.indexOf(this.delimiter, this.prefix.length);
-    return at < 0 ? undefined : key.slice(0, at + this.delimiter.length);
+    return commonPrefixOf(key, this.prefix, this.delimiter);
   }
 
   private add(child: Child): void {
@@ -281,6 +280,11 @@ export class ListingPage {
     });
     return infos.filter((info) => info !== undefined);
   }
+}
+
+export function commonPrefixOf(key: ByteString, prefix: ByteString, delimiter: ByteString): ByteString | undefined {
+  const at = delimiter === '' ? -1 : key.indexOf(delimiter, prefix.length);
+  return at < 0 ? undefined : key.slice(0, at + delimiter.length);
 }
 
 function locationOf({ key, parent }: Child): Location {

@@ -7,10 +7,10 @@ import type { FileSystem } from '../file_system.js';
 import { ROOT_NAME } from '../layout.js';
 import { changeNames, type Change } from '../namespace/change.js';
 import type { Fields } from '../namespace/lookup.js';
-import { Access, requireAccess, type User } from '../rules/access.js';
-import { isClosed } from './annotation.js';
-import { fetchEntries, fetchEntry, guardOf, kindOf, type Entry } from './entries.js';
-import type { ByteString } from './key.js';
+import { Access, ROOT_USER, requireAccess, type User } from '../rules/access.js';
+import { isClosed, type Location } from './annotation.js';
+import { FILE_FIELDS, fetchEntries, fetchEntry, guardOf, isKeyOf, kindOf, type Entry } from './entries.js';
+import type { ByteString, KeyPath } from './key.js';
 import type { NameChange, NameIndex } from './name_index.js';
 
 const DIRECTORIES_CACHED_MAX = 4096;
@@ -58,6 +58,9 @@ export interface Reached {
 export class Walk {
   readonly assumed: Directory[] = [];
   readonly changes: NameChange[] = [];
+  /** It has taken a name for free without reading it, which its commit verifies. */
+  hasGuessed = false;
+  private readonly tops = new Map<ByteString, Promise<Directory | undefined>>();
 
   constructor(
     private readonly fs: FileSystem,
@@ -65,12 +68,18 @@ export class Walk {
     private readonly cache: LruMap<ByteString, Directory>,
     readonly tx: Tx,
     readonly mayAssume: boolean,
+    readonly mayGuess = false,
   ) {}
 
   /** Descends from the root, and follows no link of any kind. EACCES when the user may not search a directory. */
   async to(names: readonly ByteString[], user: User, key: string): Promise<Reached> {
-    let directory = await this.root();
-    let path = '';
+    return this.below(await this.root(), names, user, key);
+  }
+
+  /** As `to`, from the root or a directory beside it. */
+  async below(top: Directory, names: readonly ByteString[], user = ROOT_USER, key = ''): Promise<Reached> {
+    let directory = top;
+    let path = pathOfTop(top.entry.dkey);
     const above: Entry[] = [];
     for (let depth = 0; ; depth++) {
       above.push(directory.entry);
@@ -89,11 +98,21 @@ export class Walk {
   }
 
   async root(): Promise<Directory> {
-    const cached = this.assume('', this.fs.shared);
-    if (cached) return cached;
-    const entry = await fetchEntry(this.fs, this.fs.shared, ROOT_NAME, this.tx);
-    if (!entry) throw new DaosError('IO', 'the root directory has no entry: "daos filesystem fix-root" recreates it');
-    return this.remember('', entry);
+    const root = await this.top(ROOT_NAME);
+    if (!root) throw new DaosError('IO', 'the root directory has no entry: "daos filesystem fix-root" recreates it');
+    return root;
+  }
+
+  /** A directory whose entry is in the superblock's object. An attempt reads it at most once. */
+  top(name: Buffer): Promise<Directory | undefined> {
+    const { fs } = this;
+    const path = pathOfTop(name);
+    let top = this.tops.get(path);
+    if (top) return top;
+    const cached = this.assume(path, fs.shared);
+    top = cached ? Promise.resolve(cached) : fetchEntry(fs, fs.shared, name, this.tx).then((entry) => entry && this.remember(path, entry));
+    this.tops.set(path, top);
+    return top;
   }
 
   async entry(directory: Directory, name: ByteString, fields?: Fields, link?: ArrayLink): Promise<Entry | undefined> {
@@ -135,6 +154,26 @@ export class Walk {
   }
 }
 
+function pathOfTop(name: Buffer): ByteString {
+  return name === ROOT_NAME || name.equals(ROOT_NAME) ? '' : `/${name.toString()}/`;
+}
+
+/** What has the name and the type of a key. */
+export interface Found {
+  readonly entry: Entry | undefined;
+  readonly location: Location;
+  /** The deepest directory of the key that exists, and whether that is the key's own. */
+  readonly directory: Directory;
+  readonly hasParent: boolean;
+}
+
+export async function findKey(walk: Walk, path: KeyPath, user: User, link?: ArrayLink): Promise<Found> {
+  const { directory, above, missing } = await walk.to(path.parents, user, path.key);
+  const hasParent = missing.length === 0;
+  const entry = hasParent ? await walk.entry(directory, path.name, path.isDirectory ? undefined : FILE_FIELDS, link) : undefined;
+  return { entry: isKeyOf(path, entry) ? entry : undefined, location: { key: path.key, above }, directory, hasParent };
+}
+
 /**
  * Runs operations on paths, each as one transaction. The first attempt takes directories from a cache. Its result or refusal counts only
  * if their identity and permissions were current, so a `chmod` or `rename` by any client applies to the next operation.
@@ -167,7 +206,9 @@ export class Paths {
     const run = (mayAssume: boolean): Promise<T> =>
       changeNames(this.fs, [], async (change) => {
         const { tx } = change;
-        const walk = new Walk(this.fs, this.index, this.cache, tx, mayAssume && change.mayGuess);
+        // A guess is far more often wrong than a cached directory.
+        const isCached = mayAssume && (change.mayGuess || walks.at(-1)?.hasGuessed === true);
+        const walk = new Walk(this.fs, this.index, this.cache, tx, isCached, isCached && change.mayGuess);
         walks.push(walk);
         if (isClosed((await walk.root()).entry.mark)) throw new DfsError('EBUSY', 'change', '/', 'the container is being destroyed');
         const result = await make(walk, change);

@@ -1,20 +1,25 @@
-import type { ArrayObject, DaosObject, Tx } from '@daos/client';
+import type { DaosObject } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 
-import { entryChange, entryExpect, type WholeEntry } from '../entry.js';
+import { entryChange, entryExpect, type WholeEntry, type Xattrs } from '../entry.js';
 import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { S_IFDIR, S_IFREG, S_ISGID, S_ISUID } from '../layout.js';
 import type { Change } from '../namespace/change.js';
-import { Access, requireAccess, requireRemovable, type User } from '../rules/access.js';
+import { Access, requireAccess, requireRemovable, type Permissions, type User } from '../rules/access.js';
 import { asParent, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
-import { AnnotationOffset, NO_CONTENT, encodeAnnotation, implicitMark, infoOf, type KeyInfo, type Location } from './annotation.js';
+import { AnnotationOffset, decodeAnnotation, encodeAnnotation, implicitMark, type KeyInfo } from './annotation.js';
 import { Xattr, kindOf, type Entry } from './entries.js';
-import { exposedMode, mayOwn, type Exposure } from './exposure.js';
+import { exposedMode, exposureOfCopy, formerBarriers, mayOwn, type Exposure } from './exposure.js';
 import type { ByteString, KeyPath } from './key.js';
 import type { Reached, Walk } from './paths.js';
+import { currentInfo } from './sizes.js';
 import { EMPTY_DIRECTORIES_MAX, emptyDirectoriesBelow, type Subdirectory } from './trees.js';
 import type { Staged } from './unnamed.js';
+import { Chain } from './versions/chain.js';
+import type { Copy } from './versions/copies.js';
+import type { Kept } from './versions/kept.js';
+import { idOf, newStamp, withStamp, type Stamp } from './versions/version_id.js';
 
 const UMASK = 0o022;
 
@@ -26,6 +31,8 @@ export interface Publication {
   readonly user: User;
   readonly condition?: Condition | undefined;
   readonly exposure?: Exposure | undefined;
+  /** From `proposeVersionId`. The new version gets it if versioning is enabled. */
+  readonly proposedId?: string | undefined;
 }
 
 /** Where a key is to be stored, and what is there now. */
@@ -38,22 +45,25 @@ export interface Target extends Reached {
   readonly tree: readonly Subdirectory[];
 }
 
+interface Superseded {
+  readonly target: Target;
+  /** Of the new version. */
+  readonly stamp: Stamp | undefined;
+  /** The attributes of the existing file, if that has moved into the history. */
+  readonly moved?: Xattrs | undefined;
+  readonly isAssumedFree: boolean;
+}
+
+/** What a key gets. */
+export interface Content {
+  /** It is staged, or is written by the commit. */
+  readonly data: Staged | Uint8Array;
+  readonly annotation: Uint8Array;
+}
+
 /** A directory that exists, or is created by this commit. */
 interface Holder extends Parent {
   readonly object: DaosObject;
-}
-
-/** What the key of an entry names; undefined for a directory that was not stored as a key. */
-export async function currentInfo(
-  fs: FileSystem,
-  at: Location,
-  entry: Entry | undefined,
-  tx: Tx,
-  opened?: ArrayObject,
-): Promise<KeyInfo | undefined> {
-  if (!entry) return undefined;
-  if (kindOf(entry) === 'directory') return entry.annotation && infoOf(at, entry, NO_CONTENT);
-  return infoOf(at, entry, entry.small ?? (await (opened ?? fs.openFileArray(entry.inode, 'ro')).stat({ tx })));
 }
 
 /** The entry of a directory that a user's key creates. */
@@ -61,7 +71,7 @@ export function newDirectory(fs: FileSystem, parent: Parent, owner: Pick<User, '
   return entryFor(fs, parent, creationBy(owner, S_IFDIR | 0o777), oid);
 }
 
-/** Stores keys. The entry, its missing directories, its annotation and the removal of the previous file are one commit. */
+/** Stores keys. The entry, its missing directories, its annotation, and the removal of the previous file or its move into the history are one commit. */
 export class Publisher {
   constructor(private readonly fs: FileSystem) {}
 
@@ -86,16 +96,22 @@ export class Publisher {
     return { existing, model, tree, ...reached };
   }
 
-  /** `content` is staged, or is written by this commit. */
-  async file(walk: Walk, change: Change, request: Publication, content: Staged | Uint8Array, annotation: Uint8Array): Promise<void> {
+  /** Returns the ID of the new version, as does `directory`. */
+  async file(
+    walk: Walk,
+    change: Change,
+    request: Publication,
+    { data: content, annotation }: Content,
+    copy?: Copy,
+  ): Promise<string | undefined> {
     const { tx } = change;
     const name = Buffer.from(request.path.name, 'latin1');
-    const target = await this.target(walk, request, walk.mayAssume);
-    const { existing, model, tree } = target;
+    const { target, stamp, moved, isAssumedFree } = await this.supersede(walk, change, request, copy);
+    const { existing, model } = target;
     const parent = await this.createParents(walk, change, target, request.user);
-    if (walk.mayAssume && target.missing.length === 0) entryExpect(tx, parent.object, name, undefined);
-    const [replaced, ...below] = existing ? [existing] : tree.map(({ entry }) => entry);
-    if (replaced) await change.remove([replaced.named], below);
+    walk.hasGuessed = isAssumedFree && target.missing.length === 0;
+    if (walk.hasGuessed) entryExpect(tx, parent.object, name, undefined);
+    if (!moved) await this.clear(change, target);
     walk.adds(parent.object, request.path.name);
     const isStaged = 'handOver' in content;
     const oid = isStaged ? content.oid : await this.fs.newOid(parent.inode, { isFile: true, name, bytes: content.length });
@@ -104,7 +120,11 @@ export class Publisher {
     if (model?.acl) xattrs.set(Xattr.acl, model.acl);
     const mode = exposedMode({ inode: made.inode, acl: xattrs.get(Xattr.acl) }, request.exposure);
     const entry = { inode: { ...made.inode, mode, ...(isStaged && { chunkSize: content.chunkSize }) }, target: undefined, xattrs };
-    entry.xattrs.set(Xattr.annotation, encodeAnnotation(isStaged ? content : { oid, size: content.length, epoch: 0n }, annotation));
+    const described = isStaged ? content : { oid, size: content.length, epoch: 0n };
+    entry.xattrs.set(Xattr.annotation, encodeAnnotation(described, withStamp(stamp, annotation)));
+    // A commit with a punch counts as a removal, and would use the reserve of a full quota although it frees nothing.
+    const leavesRemains = moved && (existing?.named.sharedId !== undefined || [...moved.keys()].some((key) => !xattrs.has(key)));
+    if (existing && leavesRemains) await change.erase(existing.named);
     if (isStaged) await content.handOver(tx);
     const written = isStaged || content.length === 0 ? undefined : content;
     await change.add(
@@ -113,21 +133,86 @@ export class Publisher {
       written,
       written && { xattr: Xattr.annotation, offset: AnnotationOffset.EPOCH },
     );
+    return stamp && idOf(stamp);
   }
 
   /** Creates a directory, or annotates an existing one, which then stays when it is emptied. */
-  async directory(walk: Walk, change: Change, request: Publication, annotation: Uint8Array): Promise<void> {
-    const target = await this.target(walk, request);
+  async directory(walk: Walk, change: Change, request: Publication, annotation: Uint8Array): Promise<string | undefined> {
+    const { target, stamp } = await this.supersede(walk, change, request, undefined);
+    await this.storeDirectory(walk, change, request, target, withStamp(stamp, annotation), nowNs());
+    return stamp && idOf(stamp);
+  }
+
+  /**
+   * Makes a version of the history current, in place of `replaced` if the caller has found that. Missing directories return as they were, and
+   * the mode of the file excludes those whom a directory kept out and now admits.
+   */
+  async restore(walk: Walk, change: Change, request: Publication, chain: Chain, kept: Kept, replaced?: Entry): Promise<void> {
+    const { path, user } = request;
+    const { info } = kept;
+    const former = info.version.formerAbove ?? [];
+    const target = replaced
+      ? { ...(await walk.to(path.parents, user, path.key)), existing: replaced, model: undefined, tree: [] }
+      : await this.target(walk, request);
+    const entry = await chain.take(change, kept);
+    if (path.isDirectory) {
+      const payload = decodeAnnotation(entry.xattrs.get(Xattr.annotation))?.payload ?? Buffer.alloc(0);
+      return this.storeDirectory(walk, change, request, target, payload, info.mtimeNs, [...former, kept.entry]);
+    }
+    const parent = await this.createParents(walk, change, target, user, former);
+    await this.clear(change, target);
+    walk.adds(parent.object, path.name);
+    const opened = formerBarriers(info).filter((directory) => former.indexOf(directory) < target.above.length);
+    const mode = exposedMode(kept.entry, opened.length > 0 ? { ...exposureOfCopy(kept.entry, opened), denied: 0 } : undefined);
+    await change.add({ folder: parent.object, name: Buffer.from(path.name, 'latin1') }, { ...entry, inode: { ...entry.inode, mode } });
+  }
+
+  /** A new key of a file needs nothing of its history, unless it replaces a null version there. */
+  private async supersede(walk: Walk, change: Change, request: Publication, copy: Copy | undefined): Promise<Superseded> {
+    const { path, user, proposedId } = request;
+    const chain = await Chain.of(this.fs, walk, path);
+    const isAssumedFree = walk.mayGuess && !path.isDirectory && !chain?.isSuspended;
+    const proposed = proposedId === undefined || chain?.isSuspended ? undefined : { address: proposedId, isNull: false };
+    if (!chain || isAssumedFree) {
+      return {
+        target: await this.target(walk, request, isAssumedFree),
+        stamp: chain && (proposed ?? newStamp(path.key, false)),
+        isAssumedFree,
+      };
+    }
+    const [target] = await Promise.all([this.target(walk, request), chain.slots()]);
+    const { existing, above } = target;
+    const { stamp, moved } = await chain.supersede(change, { user, location: { key: path.key, above }, existing, copy });
+    await chain.save(change);
+    return { target, stamp: proposed ?? stamp, moved, isAssumedFree };
+  }
+
+  /** Removes what has the name of a file. */
+  private async clear(change: Change, { existing, tree }: Target): Promise<void> {
+    const [replaced, ...below] = existing ? [existing] : tree.map(({ entry }) => entry);
+    if (replaced) await change.remove([replaced.named], below);
+  }
+
+  /** `former`: the permissions of the directories from the root down, where they are not those of new ones. */
+  private async storeDirectory(
+    walk: Walk,
+    change: Change,
+    { path, user }: Publication,
+    target: Target,
+    annotation: Uint8Array,
+    mtimeNs: bigint,
+    former: readonly Permissions[] = [],
+  ): Promise<void> {
     const { existing } = target;
     if (!existing) {
-      const parent = await this.createParents(walk, change, target, request.user);
-      walk.adds(parent.object, request.path.name);
-      await this.createDirectory(change, parent, request.path.name, request.user, annotation);
+      const parent = await this.createParents(walk, change, target, user, former);
+      walk.adds(parent.object, path.name);
+      await this.createDirectory(change, parent, path.name, user, former[path.parents.length + 1], annotation);
       return;
     }
     const value = encodeAnnotation({ oid: existing.inode.oid, size: 0, epoch: 0n }, annotation);
     // Its ctime would count as a move of all keys below it.
-    await entryChange(change.tx, existing.holder, existing.dkey, { mtimeNs: nowNs() }, [[Xattr.annotation, value]]);
+    await entryChange(change.tx, existing.holder, existing.dkey, { mtimeNs }, [[Xattr.annotation, value]]);
   }
 
   /** EEXIST unless the entry is a directory with nothing but empty directories in it. */
@@ -145,21 +230,41 @@ export class Publisher {
     return [top, ...below];
   }
 
-  private async createParents(walk: Walk, change: Change, { directory, missing }: Reached, user: User): Promise<Holder> {
+  private async createParents(
+    walk: Walk,
+    change: Change,
+    { directory, above, missing }: Reached,
+    user: User,
+    former: readonly Permissions[] = [],
+  ): Promise<Holder> {
     let parent: Holder = { inode: directory.entry.inode, defaultAcl: directory.entry.defaultAcl, object: directory.object };
     if (missing[0] !== undefined) walk.adds(parent.object, missing[0]);
-    for (const name of missing) parent = await this.createDirectory(change, parent, name, user);
+    for (const [i, name] of missing.entries()) parent = await this.createDirectory(change, parent, name, user, former[above.length + i]);
     return parent;
   }
 
-  private async createDirectory(change: Change, parent: Holder, name: ByteString, user: User, annotation?: Uint8Array): Promise<Holder> {
+  private async createDirectory(
+    change: Change,
+    parent: Holder,
+    name: ByteString,
+    user: User,
+    former: Permissions | undefined,
+    annotation?: Uint8Array,
+  ): Promise<Holder> {
     const oid = await this.fs.newOid(parent.inode, { isFile: false });
-    const entry = newDirectory(this.fs, parent, user, oid);
+    const fresh = newDirectory(this.fs, parent, user, oid);
+    const entry = former ? withPermissions(fresh, former) : fresh;
     const xattrs = new Map(entry.xattrs).set(Xattr.mark, implicitMark(entry.inode));
     if (annotation) xattrs.set(Xattr.annotation, encodeAnnotation({ oid, size: 0, epoch: 0n }, annotation));
     await change.add({ folder: parent.object, name: Buffer.from(name, 'latin1') }, { ...entry, xattrs });
     return { object: this.fs.openDirectoryObject(oid), ...asParent(entry) };
   }
+}
+
+function withPermissions(directory: WholeEntry, { inode: { mode, uid, gid }, acl }: Permissions): WholeEntry {
+  const xattrs = new Map([...directory.xattrs].filter(([name]) => name !== Xattr.acl));
+  if (acl) xattrs.set(Xattr.acl, acl);
+  return { ...directory, inode: { ...directory.inode, mode: S_IFDIR | (mode & 0o7777), uid, gid }, xattrs };
 }
 
 /** Only its owner can change the mode of a file, and a copy must not belong to a new reader. The user then puts their own file in its place. */

@@ -4,16 +4,18 @@ import { forEachLimit } from '@daos/gurt';
 import { entryChange, entryXattrNames } from '../entry.js';
 import { DfsError, unless } from '../error.js';
 import type { FileSystem } from '../file_system.js';
-import { ROOT_NAME } from '../layout.js';
+import { HISTORY_NAMES, ROOT_NAME } from '../layout.js';
 import type { Change } from '../namespace/change.js';
 import { firstName, pagesOf } from '../namespace/walk.js';
 import { requireRemovable, type User } from '../rules/access.js';
-import { closedMark, decodeImplicitMark, implicitMark } from './annotation.js';
-import { FILE_FIELDS, Xattr, fetchEntries, kindOf, type Entry } from './entries.js';
+import { FENCE_MARK, closedMark, decodeImplicitMark, implicitMark } from './annotation.js';
+import { FILE_FIELDS, Xattr, fetchEntries, isKeyOf, kindOf, type Entry } from './entries.js';
 import type { ByteString } from './key.js';
 import type { Directory, Paths, Walk } from './paths.js';
-import { currentInfo, newDirectory, type Publication } from './publish.js';
+import { newDirectory, type Publication } from './publish.js';
+import { currentInfo } from './sizes.js';
 import { emptyDirectoriesBelow } from './trees.js';
+import { versioningOf } from './versions/status.js';
 
 const DIRECTORIES_IN_FLIGHT = 16;
 /** Keys per commit. A conflict repeats all of them. */
@@ -36,21 +38,35 @@ export class Remover {
     private readonly paths: Paths,
   ) {}
 
-  /** A missing key is no error, and its condition is not evaluated. A directory that is not empty stays until it is. */
-  async remove(removal: Publication): Promise<void> {
-    await this.pruneAll(await this.paths.change((walk, change) => this.removeIn(walk, change, [removal], true), !removal.condition));
+  /** A missing key is no error, and its condition is not evaluated. Returns the directory to `prune`. */
+  async removeOne(walk: Walk, change: Change, removal: Publication): Promise<Directory | undefined> {
+    return (await this.removeIn(walk, change, [removal], true)).parents.get(removal);
+  }
+
+  /** Removes the entry of a key with its data. A directory that is not empty stays until it is. */
+  async discard(walk: Walk, change: Change, parent: Directory, entry: Entry, { path, user }: Publication): Promise<void> {
+    if (!path.isDirectory) {
+      walk.removes(parent.object, path.name);
+      await change.remove([entry.named]);
+    } else if (!(await this.removeIfDisposable(walk, change, parent, entry, user)) && entry.annotation) {
+      const xattrs = { [Xattr.annotation]: undefined, [Xattr.mark]: entry.mark ?? implicitMark(user) };
+      await entryChange(change.tx, entry.holder, entry.dkey, {}, Object.entries(xattrs));
+    }
   }
 
   /**
    * Removes distinct keys of regular files, many per commit, and returns those that are gone. The others are unchanged, and left to
-   * `remove`: hard links, other types, and all keys of a batch that fails for a reason that may not concern each, such as a permission.
+   * single removals: keys that have versions, hard links, other types, and all keys of a batch that fails for a reason that may not concern each, such as a permission.
    */
   async removeFiles(all: readonly Publication[]): Promise<Set<string>> {
     const gone: string[] = [];
     for (const batch of pagesOf(all, BATCH_KEYS_MAX)) {
       let attempts = 0;
       const removed = await this.paths
-        .change((walk, change) => this.removeIn(walk, change, ++attempts > BATCH_ATTEMPTS_MAX ? [] : batch, false))
+        .change(async (walk, change) => {
+          const isLeft = ++attempts > BATCH_ATTEMPTS_MAX || (await versioningOf(walk)) !== undefined;
+          return this.removeIn(walk, change, isLeft ? [] : batch, false);
+        })
         .catch((error: unknown) => {
           if (!(error instanceof DfsError) && !isDaosError(error, 'OVERFLOW', 'NOSPACE')) throw error;
         });
@@ -61,19 +77,24 @@ export class Remover {
     return new Set(gone);
   }
 
-  /** Refuses all changes for a time, in the transaction that finds no entry but unannotated directories. ENOTEMPTY otherwise. */
+  /** Refuses all changes for a time, in the transaction that finds no version, and no entry but unannotated directories. ENOTEMPTY otherwise. */
   async closeIfEmpty(forMs: number): Promise<void> {
     const { fs } = this;
     await this.paths.change(async (walk, { tx }) => {
       if (!(await emptyDirectoriesBelow(fs, (await walk.root()).entry, tx))) {
         throw new DfsError('ENOTEMPTY', 'close', '/', 'the container holds files, links or directories');
       }
+      const table = await walk.top(HISTORY_NAMES.table);
+      if (table && (await firstName(table.object, tx))) {
+        throw new DfsError('ENOTEMPTY', 'close', '/', 'the container holds old versions or delete markers: delete them by their IDs');
+      }
       await entryChange(tx, fs.shared, ROOT_NAME, {}, [[Xattr.mark, closedMark(Date.now() + forMs)]]);
     });
   }
 
-  reopen(): Promise<void> {
-    return entryChange(undefined, this.fs.shared, ROOT_NAME, {}, [[Xattr.mark, undefined]]);
+  async reopen(): Promise<void> {
+    const mark = (await this.paths.read(versioningOf)) && FENCE_MARK;
+    await entryChange(undefined, this.fs.shared, ROOT_NAME, {}, [[Xattr.mark, mark]]);
   }
 
   private async removeIn(walk: Walk, change: Change, batch: readonly Publication[], takesHardLinks: boolean): Promise<Removed> {
@@ -86,19 +107,18 @@ export class Remover {
       if (missing.length === 0) parents.set(first, directory);
       const names = missing.length > 0 ? [] : siblings.map(({ path }) => Buffer.from(path.name, 'latin1'));
       const entries = await fetchEntries(this.fs, directory.object, names, walk.tx, first.path.isDirectory ? undefined : FILE_FIELDS);
-      for (const [i, { path, user, condition }] of siblings.entries()) {
+      for (const [i, removal] of siblings.entries()) {
+        const { path, user, condition } = removal;
         const [entry, { key }] = [entries[i], path];
-        if (entry && (kindOf(entry) !== (path.isDirectory ? 'directory' : 'file') || (entry.named.sharedId && !takesHardLinks))) continue;
+        if (entry && ((entry.named.sharedId && !takesHardLinks) || !isKeyOf(path, entry))) continue;
         gone.push(key);
         if (!entry) continue;
         requireRemovable(user, directory.entry, entry, key);
         condition?.(await currentInfo(this.fs, { key, above }, entry, walk.tx));
-        if (!path.isDirectory) {
+        if (path.isDirectory) await this.discard(walk, change, directory, entry, removal);
+        else {
           walk.removes(directory.object, path.name);
           files.push(entry.named);
-        } else if (!(await this.removeIfDisposable(walk, change, directory, entry, user)) && entry.annotation) {
-          const xattrs = { [Xattr.annotation]: undefined, [Xattr.mark]: entry.mark ?? implicitMark(user) };
-          await entryChange(change.tx, entry.holder, entry.dkey, {}, Object.entries(xattrs));
         }
       }
     });
@@ -111,7 +131,7 @@ export class Remover {
   }
 
   /** Not part of the removal's transaction, which would then conflict with every other change in the directory. */
-  private async prune(start: Directory | undefined, names: readonly ByteString[], user: User): Promise<void> {
+  async prune(start: Directory | undefined, names: readonly ByteString[], user: User): Promise<void> {
     let candidate = start;
     for (let depth = names.length - 1; depth >= 0; depth--) {
       if (!candidate || !decodeImplicitMark(candidate.entry.mark) || (await firstName(candidate.object, undefined))) return;

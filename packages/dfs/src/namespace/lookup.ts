@@ -20,8 +20,10 @@ export class Fields {
   constructor(
     readonly xattrs: readonly string[],
     readonly hasTarget: boolean,
+    /** The akey of `Entry.record`. */
+    readonly record?: Buffer,
   ) {
-    const akeys = [...xattrs.map(xattrKey), ...(hasTarget ? [AKEY_SYMLINK] : [])];
+    const akeys = [...xattrs.map(xattrKey), ...(record ? [record] : []), ...(hasTarget ? [AKEY_SYMLINK] : [])];
     this.iods = [INODE_IOD, ...akeys.map((akey): FetchIod => ({ akey, type: 'single' }))];
   }
 }
@@ -44,6 +46,8 @@ export interface LookupOptions {
 export interface Entry extends WholeEntry, Link {
   /** False when it is known to have no extended attributes; see `ArrayLink.findsOtherAkeys`. */
   readonly mayHaveXattrs: boolean;
+  /** A value that is no extended attribute, so that users cannot set it. */
+  readonly record?: Buffer | undefined;
 }
 
 /** Undefined for a name that does not exist, and DER_IO for an entry that cannot be decoded. */
@@ -151,5 +155,7 @@ function decode(folder: DaosObject, name: Buffer, fields: Fields, { values, arra
     const value = values[i + 1];
     if (value?.size) (xattrs ??= new Map()).set(key, Buffer.from(value.data));
   }
-  return { folder, name, oid: inode.oid, inode, target, xattrs: xattrs ?? NO_XATTRS, small, mayHaveXattrs: !isOnlyAkey };
+  const stored = fields.record && values[fields.xattrs.length + 1];
+  const record = stored?.size ? Buffer.from(stored.data) : undefined;
+  return { folder, name, oid: inode.oid, inode, target, xattrs: xattrs ?? NO_XATTRS, small, mayHaveXattrs: !isOnlyAkey, record };
 }

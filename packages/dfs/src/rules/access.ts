@@ -11,6 +11,8 @@ export interface User {
   readonly gids: readonly number[];
 }
 
+export const ROOT_USER: User = { uid: 0, gid: 0, gids: [0] };
+
 /** The bits of access(2). */
 export const Access = { READ: 4, WRITE: 2, SEARCH: 1 } as const;
 

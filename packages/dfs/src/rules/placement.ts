@@ -16,6 +16,8 @@ export interface ObjectKind {
   readonly isFile: boolean;
   /** The class that the caller has chosen. */
   readonly className?: string | undefined;
+  /** A directory that spreads over all targets, unless a class is chosen for it. */
+  readonly isWide?: boolean | undefined;
   /** The name of its entry, if it is created with one. */
   readonly name?: Buffer | undefined;
   /** The size of a file that is created with its content. */
@@ -28,7 +30,7 @@ export interface ObjectKind {
 export function classOf(superblock: Superblock, parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectCreateOptions {
   const classId = parent.objectClass || (kind.isFile ? superblock.fileClass : superblock.directoryClass);
   if (kind.className || classId) return { class: kind.className || objectClassName(classId) };
-  return { hints: hintOf(superblock.hints, kind.isFile) };
+  return { hints: kind.isWide ? ClassHint.SHARDS_MAX : hintOf(superblock.hints, kind.isFile) };
 }
 
 /** The class hint in a text such as `file:single,dir:max`; 0 without one. */
