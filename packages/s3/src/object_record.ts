@@ -153,6 +153,11 @@ export function lastModifiedOf({ mtimeNs }: KeyInfo): Date {
   return dateOf(mtimeNs);
 }
 
+/** In milliseconds. */
+export function exactlyModifiedOf(info: KeyInfo): Date {
+  return new Date(lastModifiedOf(info).getTime() + Math.max(Number((info.mtimeNs / 1_000_000n) % 1000n), 0));
+}
+
 /** Also of the name and the attributes. */
 export function lastChangedOf({ ctimeNs }: KeyInfo): Date {
   return dateOf(ctimeNs);

@@ -45,9 +45,10 @@ export class Observer {
     if (!this.accessLog) return;
     if (!this.accessLog.writable || this.accessLog.writableLength > LOG_BUFFER_BYTES_MAX) return this.dropped.inc();
     // The query is left out: that of a presigned URL is a credential.
-    const { bucket, key } = exchange.target;
+    const { bucket, key, query } = exchange.target;
+    const versionId = query.get('versionId');
     const line = {
-      ...{ time: new Date().toISOString(), requestId: exchange.id, client, ...exchange.caller, operation, bucket, key },
+      ...{ time: new Date().toISOString(), requestId: exchange.id, client, ...exchange.caller, operation, bucket, key, versionId },
       ...{ status, error: error?.code, receivedBytes, sentBytes, durationMs: Math.round(durationMs * 10) / 10 },
     };
     this.accessLog.write(`${asciiJson(line)}\n`);

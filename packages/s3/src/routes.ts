@@ -7,18 +7,20 @@ import { CONTENT_HEADERS } from './object_record.js';
 import * as acl from './operations/acl.js';
 import { authorized, inBucket } from './operations/authorized.js';
 import { createBucket, deleteBucket, headBucket, listBuckets } from './operations/buckets.js';
-import { checkVersion, type BucketCall, type Call, type Services } from './operations/call.js';
+import type { BucketCall, Call, Services } from './operations/call.js';
 import { completeMultipartUpload } from './operations/complete_upload.js';
 import { withEitherPlus } from './operations/copy_source.js';
 import { deleteBucketCors, getBucketCors, putBucketCors } from './operations/cors.js';
 import { deleteObject, deleteObjects } from './operations/delete_objects.js';
 import { OVERRIDE_PREFIX, getObject, getObjectAttributes } from './operations/get_object.js';
-import { listObjectVersions, listObjects, listObjectsV2 } from './operations/list_objects.js';
+import { listObjects, listObjectsV2 } from './operations/list_objects.js';
+import { listObjectVersions } from './operations/list_versions.js';
 import * as multipart from './operations/multipart.js';
 import { postObject } from './operations/post_object.js';
 import { copyObject, putObject } from './operations/put_object.js';
 import * as settings from './operations/settings.js';
 import * as tagging from './operations/tagging.js';
+import { getBucketVersioning, parseVersionId, putBucketVersioning } from './operations/versioning.js';
 
 export interface Route {
   readonly name: string;
@@ -38,8 +40,9 @@ function route(name: string, pattern: string, run: Route['run'], parameters: rea
 /** An operation that takes an action of a bucket policy. */
 function as(action: Action, run: (call: BucketCall) => Promise<void>): Route['run'] {
   return (call) => {
-    const { bucket, key } = call.exchange.target;
-    return inBucket(call, bucket, (open) => authorized(open, [action, ...impliedActions(call.exchange, action)], key, run));
+    const { bucket, key, query } = call.exchange.target;
+    const versionId = parseVersionId(query.get('versionId'));
+    return inBucket(call, bucket, (open) => authorized(open, [action, ...impliedActions(call.exchange, action)], key, run, versionId));
   };
 }
 
@@ -110,7 +113,7 @@ export const ROUTES: readonly Route[] = [
     'fetch-owner',
     'metadata',
   ]),
-  route('ListObjectVersions', 'GET /bucket?versions', as('ListBucket', listObjectVersions), [
+  route('ListObjectVersions', 'GET /bucket?versions', as('ListBucketVersions', listObjectVersions), [
     ...LIST,
     'max-keys',
     'key-marker',
@@ -124,7 +127,7 @@ export const ROUTES: readonly Route[] = [
     'upload-id-marker',
   ]),
   route('GetBucketLocation', 'GET /bucket?location', as('GetBucketLocation', unset('LocationConstraint', ''))),
-  route('GetBucketVersioning', 'GET /bucket?versioning', as('GetBucketVersioning', unset('VersioningConfiguration'))),
+  route('GetBucketVersioning', 'GET /bucket?versioning', as('GetBucketVersioning', getBucketVersioning)),
   route('GetBucketCors', 'GET /bucket?cors', as('GetBucketCORS', getBucketCors)),
   route('GetBucketTagging', 'GET /bucket?tagging', as('GetBucketTagging', tagging.getBucketTagging)),
   route('GetBucketAcl', 'GET /bucket?acl', as('GetBucketAcl', acl.getBucketAcl)),
@@ -141,6 +144,7 @@ export const ROUTES: readonly Route[] = [
   route('PutBucketPolicy', 'PUT /bucket?policy', as('PutBucketPolicy', settings.putBucketPolicy)),
   route('PutPublicAccessBlock', 'PUT /bucket?publicAccessBlock', as('PutBucketPublicAccessBlock', settings.putPublicAccessBlock)),
   route('PutBucketLifecycleConfiguration', 'PUT /bucket?lifecycle', as('PutLifecycleConfiguration', settings.putBucketLifecycle)),
+  route('PutBucketVersioning', 'PUT /bucket?versioning', as('PutBucketVersioning', putBucketVersioning)),
   route('CreateBucket', 'PUT /bucket', createBucket),
   route('DeleteObjects', 'POST /bucket?delete', (call) => inBucket(call, call.exchange.target.bucket, deleteObjects)),
   route('PostObject', 'POST /bucket', as('PutObject', postObject)),
@@ -202,7 +206,6 @@ export function routeOf(exchange: Exchange, services: Services): Route {
   }
   if (target.parameters.length > query.size) checkDistinct(target.parameters.filter(([name]) => knows(found, name)));
   checkHeaders(exchange, services);
-  checkVersion(query.get('versionId'));
   return found;
 }
 

@@ -16,6 +16,7 @@ import { asciiJson } from '../src/observer.js';
 import { parsePartList } from '../src/operations/complete_upload.js';
 import { parseCors } from '../src/operations/cors.js';
 import { parseTags } from '../src/operations/tagging.js';
+import { parseVersioning } from '../src/operations/versioning.js';
 import { signRequest } from '../src/testing/signer.js';
 import { PIECES, attempt, fuzzer, mutate, pick } from './fuzz.js';
 
@@ -104,6 +105,10 @@ describe('XML', () => {
     const rules = attempt(() => parseCors(mutate(random, formatXml('CORSConfiguration', { CORSRule: rule }))));
     expect(rules?.flatMap(({ ExposeHeader }) => ExposeHeader).join('') ?? '').toMatch(/^[!-~]*$/);
     attempt(() => parseTags(mutate(random, formatXml('Tagging', { TagSet: { Tag: { Key: 'k', Value: 'v' } } })), 10));
+    const status = attempt(() =>
+      parseVersioning(mutate(random, formatXml('VersioningConfiguration', { Status: 'Enabled', MfaDelete: 'Disabled' }))),
+    );
+    expect(status).not.toBe('suspended');
     const Part = [1, 2].map((PartNumber) => ({ PartNumber, ETag: '"e"', ChecksumCRC32: 'AAAAAA==' }));
     const parts = attempt(() => parsePartList(mutate(random, formatXml('CompleteMultipartUpload', { Part }))));
     expect(parts?.every(({ number }) => Number.isInteger(number))).not.toBe(false);

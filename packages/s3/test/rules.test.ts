@@ -33,6 +33,28 @@ describe('a bucket policy', () => {
     expect([pattern, text, glob(pattern)(text)]).toEqual([pattern, text, model.test(text)]);
   });
 
+  // Each result says whether the statement applies to the action on objects, and to that on versions.
+  it.each([
+    ['Allow', { Action: 's3:GetObject' }, 'unversioned', [true, true]],
+    ['Allow', { Action: 's3:GetObject' }, 'versioned', [true, false]],
+    ['Allow', { Action: 's3:GetObjectVersion' }, 'versioned', [false, true]],
+    ['Allow', { Action: 's3:GetObjectVersion' }, 'versioned, stored earlier', [true, false]],
+    ['Allow', { NotAction: 's3:GetObjectVersion' }, 'versioned, stored earlier', [false, false]],
+    ['Deny', { Action: 's3:GetObject' }, 'versioned', [true, true]],
+    ['Deny', { Action: 's3:GetObjectVersion' }, 'unversioned', [true, true]],
+    ['Deny', { Action: 's3:GetObjectVersion' }, 'versioned', [false, true]],
+    ['Deny', { Action: 's3:GetObjectVersion' }, 'versioned, stored earlier', [true, true]],
+    ['Deny', { NotAction: 's3:GetObjectVersion' }, 'versioned', [true, false]],
+  ])('applies %s %j in a bucket that is %s', (Effect, actions, kind, expected) => {
+    const document = JSON.stringify({ Statement: { ...STATEMENT, Action: undefined, Effect, ...actions } });
+    const policy = BucketPolicy.parse(document, 'b', kind.endsWith('earlier'));
+    const applies = (action: Action) => {
+      const request = { identity: undefined, action, key: 'k', facts: () => undefined, isVersioned: kind !== 'unversioned' };
+      return policy.allows(request, true) || policy.denies(request);
+    };
+    expect([applies('GetObject'), applies('GetObjectVersion')]).toEqual(expected);
+  });
+
   it('does not backtrack', () => {
     expect(glob(`${'*a'.repeat(500)}*b`)('a'.repeat(1024))).toBe(false);
   });

@@ -46,6 +46,20 @@ it('reads version 1 of a sealed setting, and denies everything under a later pol
   expect(policy?.value.denies({ identity: undefined, action: 'GetObject', key: 'k', facts: () => undefined })).toBe(true);
 });
 
+it('tells a policy that knows versions from one that does not', async () => {
+  const document = JSON.stringify('{"Statement":{"Effect":"Allow","Principal":"*","Action":"s3:*","Resource":"*"}}');
+  const grants = { grantorOf: async () => undefined };
+  const allows = async (more: string) => {
+    const sample = Buffer.from(`{"version":1,"bucket":"b","document":${document},"grant":${GRANT}${more}}`);
+    const { policy } = await decodeSettings('UUID', new Map([['s3.policy', sample]]), grants);
+    return policy?.value.allows(
+      { identity: undefined, action: 'GetObjectVersion', key: 'k', facts: () => undefined, isVersioned: true },
+      true,
+    );
+  };
+  expect([await allows(''), await allows(',"knowsVersions":true')]).toEqual([false, true]);
+});
+
 it('reads a suspended setting, which is sealed and has no grantor', async () => {
   const sample = Buffer.from(`{"version":1,"bucket":"b","document":"public-read","grant":${GRANT.slice(0, -1)},"isSuspended":true}}`);
   const grants = new Grants({ sealingSecret: async () => Buffer.from('secret') } as never, { current: async (by: unknown) => by } as never);

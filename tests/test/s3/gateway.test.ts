@@ -10,9 +10,19 @@ import type { Credentials } from '@daos/s3/testing';
 
 import { TestGateway, responseOf } from '../../src/s3.js';
 import { Bucket, MIB, alice, bob, dfs, gateway, keys, local, outcome, pool, read, temp, useGateways } from './fixture.js';
+import { enable, historyOf } from './versions.js';
 
 describe('through S3', () => {
   useGateways();
+
+  it('a versioned bucket keeps what is replaced and deleted, and a mount sees the current version', async () => {
+    const bucket = await enable();
+    for (const text of ['one', 'two']) await bucket.put('d/k', text);
+    const marker = await bucket.delete('d/k');
+    expect([await historyOf(), await keys()]).toEqual([['d/k deleted*', 'd/k=two', 'd/k=one'], []]);
+    await bucket.delete('d/k', marker);
+    expect(String(await dfs.readFile('/d/k'))).toBe('two');
+  });
 
   describe('access', () => {
     it("is decided by the container's ACL and by modes, for the user of the key", async () => {
@@ -90,7 +100,7 @@ describe('through S3', () => {
         'PATCH k',
         'PUT ?encryption',
         'PUT ?object-lock',
-        'PUT ?versioning',
+        'PUT ?replication',
       ];
       for (const line of lines) expect([line, await outcome(line)]).toEqual([line, '501 NotImplemented']);
       for (const name of ['acl', 'server-side-encryption', 'object-lock-mode', 'storage-class', 'write-offset-bytes', 'checksum-sha512']) {

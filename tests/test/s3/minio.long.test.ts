@@ -1,12 +1,10 @@
 // Requests of applications that were written against MinIO.
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, type ChildProcess } from 'node:child_process';
 import { hash } from 'node:crypto';
-import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { diffSnapshots } from '@daos/dfs/internal';
 import { Keyspace } from '@daos/dfs/keyspace';
-import { findFreePorts } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
 
 import { itWith } from '../../src/mounts.js';
@@ -14,6 +12,7 @@ import { TestGateway, createKey, type RawOptions } from '../../src/s3.js';
 import { Bucket, alice, dfs, gateway, keys, local, outcome, read, s3, temp, useGateways } from './fixture.js';
 import { signedFields } from './forms.js';
 import { DENIED, acl, anonymous, setPolicy, statement } from './grants.js';
+import { startMinio } from './minio_server.js';
 
 const copyOf = (key: string, headers = {}): RawOptions => ({ headers: { 'x-amz-copy-source': `/${Bucket}/${key}`, ...headers } });
 
@@ -80,13 +79,7 @@ describe('in place of MinIO, the gateway', () => {
     'mc',
     'curl',
   )('gives the same responses', async () => {
-    const address = `127.0.0.1:${await findFreePorts(1)}`;
-    const settings = { MINIO_UPDATE: 'off', MINIO_BROWSER: 'off', MINIO_ROOT_USER: local.key.id, MINIO_ROOT_PASSWORD: local.key.secret };
-    const env = { PATH: process.env['PATH'], HOME: temp.work, ...settings };
-    const child = spawn('minio', ['server', '--address', address, join(temp.work, 'minio')], { env, stdio: 'ignore' });
-    children.push(child);
-    const minio = new TestGateway(child, `http://${address}`, '', local.key);
-    await until(async () => (await minio.outcome(`PUT /${Bucket}`).catch(String)) === '200', 200);
+    const minio = await startMinio(children);
     const expected = await transcriptOf(minio);
     expect(expected.slice(-2)).toEqual(Array(2).fill(`s/${Bucket}/page.html\n`));
     expect(await transcriptOf(gateway)).toEqual(expected);

@@ -16,12 +16,12 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const totals = { due: 0, later: 0, refused: 0 };
   const onPage = (page: readonly PreviewedKey[]): void => {
     context.signal.throwIfAborted();
-    for (const { key, size, rule, timeMs, isRefused } of page) {
+    for (const { key, versionId, size, rule, timeMs, isRefused } of page) {
       const [expires, state] = [new Date(timeMs).toISOString(), isRefused ? 'refused' : timeMs <= Date.now() ? 'due' : 'later'] as const;
       totals[state]++;
-      if (context.json) keys.push({ key, size, rule, expires, state });
+      if (context.json) keys.push({ key, versionId, size, rule, expires, state });
       const columns = [expires.slice(0, 10), state.padEnd(7), formatBytes(size).padStart(7), JSON.stringify(rule), JSON.stringify(key)];
-      context.io.print(`${columns.join('  ')}\n`);
+      context.io.print(`${columns.join('  ')}${versionId === undefined ? '' : `  version ${versionId}`}\n`);
     }
   };
   const obstacle = await withPool(context, poolId, { mode: 'rw' }, async (pool) => {

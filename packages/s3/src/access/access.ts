@@ -8,7 +8,7 @@ import type { Settings } from '../buckets/settings.js';
 import { S3Error, toS3Error } from '../errors.js';
 import type { ObjectRecord } from '../object_record.js';
 import type { Call } from '../operations/call.js';
-import { NEED_OF, isOnObject, type Action } from './actions.js';
+import { NEED_OF, isOnObject, plainAction, type Action } from './actions.js';
 import { factsOf, type UploadFacts } from './facts.js';
 import { SUPERUSER, type Identity } from './identity.js';
 import { isLimited, limitsAllow } from './key_limits.js';
@@ -31,7 +31,7 @@ const ADMINISTRATION: readonly Action[] = [
   'PutBucketAcl',
   'PutLifecycleConfiguration',
 ];
-const LIST_ACTIONS: readonly Action[] = ['ListBucket', 'ListBucketMultipartUploads'];
+const LIST_ACTIONS: readonly Action[] = ['ListBucket', 'ListBucketVersions', 'ListBucketMultipartUploads'];
 
 export interface Acls {
   readonly pool: Policy;
@@ -80,15 +80,18 @@ export class Access {
   actors(actions: readonly Action[], key: string): Identity[] {
     if (actions.some((action) => this.refusal(action, key) !== undefined)) return [];
     const { identity } = this.call.caller;
-    const { policy, acl, block } = this.settings;
+    const { policy, acl, block, isVersioned } = this.settings;
     const isPublic = this.call.allowsAnonymous && !block.RestrictPublicBuckets;
-    const isByPolicy = policy && actions.every((action) => policy.value.allows({ identity, action, key, facts: this.facts }, isPublic));
-    const isByAcl = acl && this.isIn(acl.value) && actions.every((action) => LIST_ACTIONS.includes(action));
+    const isByPolicy =
+      policy && actions.every((action) => policy.value.allows({ identity, action, key, facts: this.facts, isVersioned }, isPublic));
+    const isListing = (action: Action): boolean => LIST_ACTIONS.includes(action) && !(isVersioned && action === 'ListBucketVersions');
+    const isByAcl = acl && this.isIn(acl.value) && actions.every(isListing);
     const actors = [identity, isByPolicy ? policy.grantor : undefined, isByAcl ? acl.grantor : undefined]
       .filter((actor) => actor !== undefined)
       .filter((actor) => actions.every((action) => this.aclsAllow(actor, action)))
       .filter(({ user }, i, all) => all.findIndex((other) => other.user === user) === i);
-    const mayBePublished = actions.every((action) => action === 'GetObject') && !(identity && this.aclsAllow(identity, 'GetObject'));
+    const mayBePublished =
+      actions.every((action) => plainAction(action) === 'GetObject') && !(identity && this.aclsAllow(identity, 'GetObject'));
     return mayBePublished ? [...actors, PUBLIC] : actors;
   }
 
@@ -149,7 +152,8 @@ export class Access {
     if (!limitsAllow(limits, { bucket: label, prefix, isWrite })) return `The limits of the access key do not allow s3:${action} here.`;
     if (isLimited(limits) && this.isAdministration(action)) return `s3:${action} needs an access key without limits.`;
     const isRepair = identity && !isLimited(limits) && POLICY_ACTIONS.includes(action) && this.acls.container.isOwner(identity);
-    if (!isRepair && this.settings.policy?.value.denies({ identity, action, key, facts: this.facts })) {
+    const { policy, isVersioned } = this.settings;
+    if (!isRepair && policy?.value.denies({ identity, action, key, facts: this.facts, isVersioned })) {
       return `The policy of bucket ${label} denies s3:${action}.`;
     }
     return isWrite && !this.bucket.keyspace.isWritable

@@ -16,12 +16,12 @@ const documentSchema = z.strictObject({
 export class BucketPolicy {
   private constructor(private readonly statements: readonly Statement[]) {}
 
-  /** `bucket` is the name by which the document refers to its bucket. Throws MalformedPolicy. */
-  static parse(text: string, bucket: string): BucketPolicy {
+  /** `bucket` is the name by which the document refers to its bucket. For `predatesVersions`, see `Statement`. Throws MalformedPolicy. */
+  static parse(text: string, bucket: string, predatesVersions = false): BucketPolicy {
     if (Buffer.byteLength(text) > POLICY_BYTES_MAX) throw malformedPolicy(`it has more than ${POLICY_BYTES_MAX} bytes`);
     const { data, error } = documentSchema.safeParse(parseJson(text));
     if (!data) throw malformedPolicy(z.prettifyError({ issues: error.issues.slice(0, 1) }).replace(/^\S+ |\s+→/g, ''));
-    return new BucketPolicy(data.Statement.map((statement) => new Statement(statement, bucket)));
+    return new BucketPolicy(data.Statement.map((statement) => new Statement(statement, bucket, predatesVersions)));
   }
 
   /** A document with only its denials; undefined if it has none. */

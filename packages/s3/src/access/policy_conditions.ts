@@ -3,7 +3,7 @@ import { BlockList, isIP } from 'node:net';
 import { unescape } from 'node:querystring';
 
 import { S3Error } from '../errors.js';
-import type { Action } from './actions.js';
+import { pairOf, type Action } from './actions.js';
 import { glob, type Matcher } from './glob.js';
 
 /** In lowercase. */
@@ -99,9 +99,10 @@ export function compileCondition(operator: string, name: string, values: readonl
 export function actionsWithKey(name: string): readonly Action[] | undefined {
   const key = name.toLowerCase();
   if (!key.startsWith('s3:')) return undefined;
-  if (!key.startsWith('s3:x-amz-')) return ['ListBucket', 'ListBucketMultipartUploads'];
+  if (!key.startsWith('s3:x-amz-')) return ['ListBucket', 'ListBucketVersions', 'ListBucketMultipartUploads'];
   // A copy reads its source with the same headers.
-  return ['PutObject', 'PutObjectAcl', 'PutObjectTagging', key === 's3:x-amz-acl' ? 'PutBucketAcl' : 'GetObject'];
+  const actions = ['PutObject', 'PutObjectAcl', 'PutObjectTagging', key === 's3:x-amz-acl' ? 'PutBucketAcl' : 'GetObject'] as const;
+  return actions.flatMap(pairOf);
 }
 
 /** The fact is `BUCKET/KEY`, decoded. A policy may spell it as any client's header does, or as a resource. */

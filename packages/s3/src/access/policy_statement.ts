@@ -1,7 +1,7 @@
 import * as z from 'zod';
 
 import { splitAt } from '../http/target.js';
-import { ACTIONS_BY_NAME, UNPERFORMED_ACTIONS, isOnObject, type Action } from './actions.js';
+import { ACTIONS_BY_NAME, UNPERFORMED_ACTIONS, isOnObject, pairOf, type Action } from './actions.js';
 import { glob } from './glob.js';
 import { isPrincipal, type Identity, type Principal } from './identity.js';
 import { actionsWithKey, compileCondition, malformedPolicy, withUser, type Facts, type Test } from './policy_conditions.js';
@@ -43,6 +43,8 @@ export interface PolicyRequest {
   readonly action: Action;
   readonly key: string;
   readonly facts: Facts;
+  /** The bucket has had versioning enabled. Until then, an action on versions is another name for that on objects. */
+  readonly isVersioned?: boolean | undefined;
 }
 
 interface Condition {
@@ -58,6 +60,8 @@ export class Statement {
   readonly isForAll: boolean;
   private readonly principals: readonly Principal[];
   private readonly actions: ReadonlySet<Action>;
+  /** As `actions`, where both of a pair mean the same. */
+  private readonly pairedActions: ReadonlySet<Action>;
   private readonly resources: readonly Test[];
   private readonly conditions: readonly Condition[];
 
@@ -65,6 +69,8 @@ export class Statement {
   constructor(
     readonly source: z.infer<typeof statementSchema>,
     private readonly bucket: string,
+    /** It was stored by a release without versioning. */
+    private readonly predatesVersions = false,
   ) {
     const { AWS } = either('Principal', source.Principal, source.NotPrincipal);
     this.isAllow = source.Effect === 'Allow';
@@ -73,7 +79,9 @@ export class Statement {
     // A stored Deny may spell a name as DAOS's ACLs do.
     this.principals = AWS.filter((text) => text !== '*').map((text) => principalOf(this.isAllow ? text : text.replace(/(?<=[^/])@$/, '')));
     const listed = new Set(either('Action', source.Action, source.NotAction).flatMap(actionsOf));
-    this.actions = source.Action ? listed : new Set([...ACTIONS_BY_NAME.values()].filter((action) => !listed.has(action)));
+    const meant = (named: ReadonlySet<Action>): ReadonlySet<Action> =>
+      source.Action ? named : new Set([...ACTIONS_BY_NAME.values()].filter((action) => !named.has(action)));
+    [this.actions, this.pairedActions] = [meant(listed), meant(new Set([...listed].flatMap(pairOf)))];
     this.resources = either('Resource', source.Resource, source.NotResource).map((text) => resourceOf(text, bucket));
     this.conditions = Object.entries(source.Condition ?? {}).flatMap(([operator, keys]) =>
       Object.entries(keys).map(([key, values]) => ({ operator, key, values, holds: compileCondition(operator, key, values) })),
@@ -100,9 +108,9 @@ export class Statement {
     return isListed === (this.source.NotPrincipal === undefined);
   }
 
-  applies({ identity, action, key, facts }: PolicyRequest): boolean {
+  applies({ identity, action, key, facts, isVersioned = false }: PolicyRequest): boolean {
     return (
-      this.actions.has(action) &&
+      this.includes(action, isVersioned) &&
       this.isFor(identity) &&
       this.covers(action, key, facts) &&
       this.conditions.every(({ holds }) => holds(facts))
@@ -113,6 +121,19 @@ export class Statement {
   checkEffective(): void {
     const flaw = this.isAllow ? this.flawOfAllow() : this.flawOfDeny();
     if (flaw !== undefined) throw malformedPolicy(flaw);
+  }
+
+  /**
+   * File modes allow by default, so a denial of an action on objects covers that on versions: an ID would otherwise be a way around it. A
+   * policy that predates versioning denies all that it did, and allows nothing that versioning has added.
+   */
+  private includes(action: Action, isVersioned: boolean): boolean {
+    const { actions, pairedActions, predatesVersions } = this;
+    const [plain] = pairOf(action);
+    const isAdded = action === 'PutBucketVersioning' || (isVersioned && action !== plain);
+    if (this.isAllow && predatesVersions && isAdded) return false;
+    if (!isVersioned || predatesVersions) return pairedActions.has(action);
+    return actions.has(action) || (!this.isAllow && actions.has(plain) && this.source.Action !== undefined);
   }
 
   private flawOfAllow(): string | undefined {

@@ -30,9 +30,9 @@ async function renameInPolicy({ grants }: Administration, bucket: Bucket, { from
   if (!envelope || document === undefined) return;
   const { grant, bucket: named } = envelope;
   const isSealed = await grants.isSealed(grant, subjectOf(bucket.container.uuid, 's3.policy', named, envelope.document));
-  if (isSealed && !grant.isSuspended) await bucket.configureAs(grant.by, 's3.policy', document, named);
+  if (isSealed && !grant.isSuspended) await bucket.configureAs(grant.by, 's3.policy', document, envelope);
   // Its denials apply without a grantor.
-  else await bucket.container.setAttrs({ 's3.policy': encodeEnvelope(named, document, grant) });
+  else await bucket.container.setAttrs({ 's3.policy': encodeEnvelope(named, document, grant, envelope.knowsVersions) });
 }
 
 type Names = Pick<Identity, 'user' | 'groups'>;

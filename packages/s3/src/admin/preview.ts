@@ -11,6 +11,8 @@ const SINGULAR = new Map(['Rule', 'Tag', 'Transition', 'NoncurrentVersionTransit
 
 export interface PreviewedKey {
   readonly key: string;
+  /** Of a noncurrent version or a delete marker, which is removed for good. */
+  readonly versionId: string | undefined;
   readonly size: number;
   readonly rule: string;
   readonly timeMs: number;
@@ -35,6 +37,7 @@ export function previewExpiry({ buckets }: Administration, label: string, { rule
       onPage(
         page.map(({ info, rule, timeMs }) => ({
           key: info.key,
+          versionId: info.version?.id,
           size: info.size,
           rule: rule.id,
           timeMs,

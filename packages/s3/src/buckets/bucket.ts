@@ -7,7 +7,16 @@ import type { Identity } from '../access/identity.js';
 import { POLICY_PROPS, Policy } from '../access/policy.js';
 import { S3Error } from '../errors.js';
 import { Expiring } from '../expiring.js';
-import { SETTING_NAMES, decodeSettings, encodeEnvelope, subjectOf, type GrantedName, type PlainName, type Settings } from './settings.js';
+import {
+  SETTING_NAMES,
+  decodeSettings,
+  encodeEnvelope,
+  subjectOf,
+  type Envelope,
+  type GrantedName,
+  type PlainName,
+  type Settings,
+} from './settings.js';
 
 /** What an operation needs in the container's ACL. As on a mount, all access to files takes `r` and `t`. */
 const NEEDS = {
@@ -79,12 +88,13 @@ export class Bucket {
     return this.store(name, checked(document));
   }
 
-  /** The setting will act on behalf of `by`. Undefined removes it. `named`: the label by which it knows its bucket. */
-  async configureAs(by: Identity, name: GrantedName, document: string | undefined, named?: string): Promise<void> {
+  /** The setting will act on behalf of `by`. Undefined removes it. `earlier`: it is issued again, and keeps its meaning. */
+  async configureAs(by: Identity, name: GrantedName, document: string | undefined, earlier?: Envelope): Promise<void> {
     if (document === undefined) return this.store(name, undefined);
-    const label = named ?? (await this.policy.get()).label;
+    const label = earlier?.bucket ?? (await this.policy.get()).label;
     const grant = await this.grants.issue(by, subjectOf(this.container.uuid, name, label, checked(document)));
-    await this.store(name, encodeEnvelope(label, document, grant));
+    const knowsVersions = earlier ? earlier.knowsVersions : name === 's3.policy' || undefined;
+    await this.store(name, encodeEnvelope(label, document, grant, knowsVersions));
   }
 
   async close(): Promise<void> {
@@ -108,7 +118,8 @@ export class Bucket {
       const value = await this.configuration(name);
       if (value) stored.set(name, value);
     }
-    return decodeSettings(this.container.uuid, stored, this.grants);
+    const settings = await decodeSettings(this.container.uuid, stored, this.grants);
+    return (settings.policy ?? settings.acl) ? { ...settings, isVersioned: (await this.keyspace.versioning()) !== undefined } : settings;
   }
 }
 

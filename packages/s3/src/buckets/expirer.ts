@@ -1,8 +1,9 @@
 import { objectIdEquals } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
 import { canRemove, type KeyInfo, type User } from '@daos/dfs/keyspace';
-import { errorMessage, forEachLimit, getLogger } from '@daos/gurt';
+import { errorMessage, getLogger } from '@daos/gurt';
 
+import { forEachByKey } from '../by_key.js';
 import { S3Error, toS3Error } from '../errors.js';
 import { asciiJson } from '../observer.js';
 import type { Bucket } from './bucket.js';
@@ -18,9 +19,10 @@ const DELETES_IN_FLIGHT = 4;
 
 /** What the log says of a removal. */
 export interface ExpiryEvent {
-  readonly operation: 'ExpireObject' | 'ExpireUpload';
+  readonly operation: 'ExpireObject' | 'ExpireVersion' | 'ExpireUpload';
   readonly bucket: string;
   readonly key: string;
+  readonly versionId?: string | undefined;
   readonly rule?: string;
   readonly size?: number;
   /** In a second event, if the removal has failed after all. */
@@ -99,11 +101,16 @@ export class Expirer {
     const refused = { count: 0, example: '' };
     for await (const page of expiringKeys(keyspace, lifecycle.value, this.dayMs)) {
       if (!(await isInForce())) break;
-      await forEachLimit(page, DELETES_IN_FLIGHT, async (key) => {
-        if (key.timeMs > Date.now()) return;
-        if (!canRemove(user, key.info)) [refused.count, refused.example] = [refused.count + 1, key.info.key];
-        else if (await isInForce()) await this.remove(label, bucket, user, key);
-      });
+      const due = page.filter(({ timeMs }) => timeMs <= Date.now());
+      await forEachByKey(
+        due,
+        ({ info }) => info.key,
+        DELETES_IN_FLIGHT,
+        async (key) => {
+          if (!canRemove(user, key.info)) [refused.count, refused.example] = [refused.count + 1, key.info.key];
+          else if (await isInForce()) await this.remove(label, bucket, user, key);
+        },
+      );
     }
     if (refused.count === 0) return;
     log.error(
@@ -112,20 +119,22 @@ export class Expirer {
     );
   }
 
-  private remove(bucket: string, { keyspace }: Bucket, user: User, { info, rule }: ExpiringKey): Promise<void> {
+  private remove(bucket: string, { keyspace }: Bucket, user: User, { info, rule, isNoncurrent }: ExpiringKey): Promise<void> {
     const { key, size } = info;
-    return this.recorded({ operation: 'ExpireObject', bucket, key, rule: rule.id, size }, () =>
-      keyspace.remove(key, user, unchanged(info)),
+    const versionId = info.version?.id;
+    const operation = versionId === undefined ? 'ExpireObject' : 'ExpireVersion';
+    return this.recorded({ operation, bucket, key, versionId, rule: rule.id, size }, () =>
+      keyspace.remove(key, user, unchanged(info), { versionId, sparesLatest: isNoncurrent }),
     );
   }
 
-  private async recorded(event: ExpiryEvent, remove: () => Promise<void>): Promise<void> {
+  private async recorded(event: ExpiryEvent, remove: () => Promise<unknown>): Promise<void> {
     await this.record(event);
     try {
       await remove();
     } catch (error) {
       await this.record({ ...event, error: toS3Error(error).code });
-      if (!isDfsError(error, 'ENOENT', 'EACCES') && !(error instanceof S3Error)) throw error;
+      if (!isDfsError(error, 'ENOENT', 'EACCES', 'EBUSY') && !(error instanceof S3Error)) throw error;
     }
   }
 }
@@ -137,7 +146,8 @@ export function unchanged(judged: KeyInfo): (current: KeyInfo | undefined) => vo
       current &&
       objectIdEquals(current.oid, judged.oid) &&
       current.annotation?.toString('latin1') === judged.annotation?.toString('latin1') &&
-      (['epoch', 'ctimeNs', 'pathCtimeNs'] as const).every((field) => current[field] === judged[field]);
+      (['epoch', 'ctimeNs'] as const).every((field) => current[field] === judged[field]) &&
+      (judged.version !== undefined || current.pathCtimeNs === judged.pathCtimeNs);
     if (!isSame) throw new S3Error('PreconditionFailed', 'The object has changed since it was judged.');
   };
 }

@@ -1,4 +1,4 @@
-// Lifecycle rules: when objects and unfinished uploads expire.
+// Lifecycle rules: when objects, their old versions and unfinished uploads expire.
 import type { KeyInfo } from '@daos/dfs/keyspace';
 
 import { S3Error, notImplemented } from '../errors.js';
@@ -24,7 +24,6 @@ export interface LifecycleRule {
   readonly days: number | undefined;
   readonly dateMs: number | undefined;
   readonly uploadDays: number | undefined;
-  /** As in any bucket without versioning, these actions find nothing: it has neither old versions nor delete markers. */
   readonly noncurrent: Readonly<Record<'NoncurrentDays' | 'NewerNoncurrentVersions', number | undefined>> | undefined;
   readonly expiresMarkers: boolean | undefined;
 }
@@ -41,15 +40,48 @@ export interface Expiry {
  * modification times, and a move gives all files below it new keys. Tags select only the content that they were set on.
  */
 export function expiryOf(rules: readonly LifecycleRule[], info: Expirable, tags: Pairs, dayMs: number): Expiry | undefined {
+  const namedMs = Math.max(Number(info.ctimeNs / 1_000_000n), Number((info.pathCtimeNs ?? 0n) / 1_000_000n));
+  return earliestOf(rules, info, tags, ({ days, dateMs }) => (days === undefined ? dateMs : midnightAfter(namedMs, days, dayMs)));
+}
+
+/** Of a version that has been noncurrent since a time, and has `newer` noncurrent versions above it. */
+export function noncurrentExpiryOf(
+  rules: readonly LifecycleRule[],
+  info: Expirable,
+  tags: Pairs,
+  { sinceMs, newer }: { readonly sinceMs: number; readonly newer: number },
+  dayMs: number,
+): Expiry | undefined {
+  return earliestOf(rules, info, tags, ({ noncurrent }) => {
+    const { NoncurrentDays: days, NewerNoncurrentVersions: spared = 0 } = noncurrent ?? {};
+    if (newer < spared) return undefined;
+    // As in MinIO, a number of versions needs no days.
+    return days === undefined ? (spared > 0 ? sinceMs : undefined) : midnightAfter(sinceMs, days, dayMs);
+  });
+}
+
+/** Of a delete marker that is all that is left of its key. */
+export function markerExpiryOf(rules: readonly LifecycleRule[], info: Expirable, dayMs: number): Expiry | undefined {
+  const createdMs = Number(info.ctimeNs / 1_000_000n);
+  return earliestOf(rules, info, [], ({ expiresMarkers, days }) =>
+    expiresMarkers ? createdMs : days === undefined ? days : midnightAfter(createdMs, days, dayMs),
+  );
+}
+
+function earliestOf(
+  rules: readonly LifecycleRule[],
+  info: Expirable,
+  tags: Pairs,
+  timeOf: (rule: LifecycleRule) => number | undefined,
+): Expiry | undefined {
   const isTagged = ([key, value]: Pairs[number]): boolean =>
     !info.isAnnotationStale && tags.some((tag) => tag[0] === key && tag[1] === value);
-  const namedMs = Math.max(Number(info.ctimeNs / 1_000_000n), Number((info.pathCtimeNs ?? 0n) / 1_000_000n));
   let earliest: Expiry | undefined;
   for (const rule of rules) {
-    const { isEnabled, prefix, sizeAbove = -1, sizeBelow = Infinity, days, dateMs } = rule;
+    const { isEnabled, prefix, sizeAbove = -1, sizeBelow = Infinity } = rule;
     if (!isEnabled || !info.key.startsWith(prefix) || info.size <= sizeAbove || info.size >= sizeBelow || !rule.tags.every(isTagged))
       continue;
-    const timeMs = days === undefined ? dateMs : midnightAfter(namedMs, days, dayMs);
+    const timeMs = timeOf(rule);
     if (timeMs !== undefined && timeMs < (earliest?.timeMs ?? Infinity)) earliest = { rule, timeMs };
   }
   return earliest;

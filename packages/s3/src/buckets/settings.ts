@@ -30,12 +30,14 @@ export type PlainName = 's3.cors' | 's3.tagging' | 's3.public_access_block';
 
 export type PublicAccessBlock = Readonly<Record<(typeof BLOCKS)[number], boolean>>;
 
-interface Envelope {
+export interface Envelope {
   readonly version: unknown;
   /** The label that the container had. */
   readonly bucket: string;
   readonly document: string;
   readonly grant: Grant;
+  /** Of a policy: the release that stored it told the actions on versions from those on objects. */
+  readonly knowsVersions?: boolean | undefined;
 }
 
 export interface Granted<T> {
@@ -50,6 +52,8 @@ export interface Settings {
   readonly acl: Granted<Audience> | undefined;
   readonly lifecycle: Granted<readonly LifecycleRule[]> | undefined;
   readonly block: PublicAccessBlock;
+  /** Versioning was enabled at some time. It is known only where a policy or an ACL depends on it. */
+  readonly isVersioned?: boolean;
 }
 
 export const SETTING_NAMES: readonly (GrantedName | PlainName)[] = [...GRANTED_NAMES, 's3.public_access_block'];
@@ -58,8 +62,8 @@ export function subjectOf(container: string, name: GrantedName, bucket: string, 
   return [container, name, bucket, document];
 }
 
-export function encodeEnvelope(bucket: string, document: string, grant: Grant): string {
-  return JSON.stringify({ version: VERSION, bucket, document, grant } satisfies Envelope);
+export function encodeEnvelope(bucket: string, document: string, grant: Grant, knowsVersions?: boolean): string {
+  return JSON.stringify({ version: VERSION, bucket, document, grant, knowsVersions } satisfies Envelope);
 }
 
 /** Undefined for one that is damaged, or of a later release. */
@@ -72,7 +76,7 @@ export function decodeEnvelope(bytes: Buffer | undefined): Envelope | undefined 
 export function suspendedIn(container: string, stored: Uint8Array): Uint8Array {
   const envelope = decodeEnvelope(Buffer.from(stored));
   if (!envelope || (envelope.grant.container ?? container) !== container) return stored;
-  return Buffer.from(encodeEnvelope(envelope.bucket, envelope.document, { ...envelope.grant, isSuspended: true }));
+  return Buffer.from(encodeEnvelope(envelope.bucket, envelope.document, { ...envelope.grant, isSuspended: true }, envelope.knowsVersions));
 }
 
 /** Why a setting without a grantor has no effect, with the remedy. */
@@ -84,9 +88,9 @@ export async function decodeSettings(
   stored: ReadonlyMap<string, Buffer>,
   grants: Pick<Grants, 'grantorOf'>,
 ): Promise<Settings> {
-  const granted = async <T>(name: GrantedName, parse: (document: string, bucket: string) => T): Promise<Granted<T> | undefined> => {
+  const granted = async <T>(name: GrantedName, parse: (document: string, envelope: Envelope) => T): Promise<Granted<T> | undefined> => {
     const envelope = decodeEnvelope(stored.get(name));
-    const value = attempt(envelope, ({ document, bucket }) => parse(document, bucket));
+    const value = attempt(envelope, (known) => parse(known.document, known));
     if (!envelope || value === undefined) return undefined;
     const { bucket, document, grant } = envelope;
     return { value, document, grantor: await grants.grantorOf(grant, subjectOf(container, name, bucket, document)) };
@@ -94,7 +98,9 @@ export async function decodeSettings(
   const [policy, block] = [stored.get('s3.policy'), stored.get('s3.public_access_block')];
   const unreadable = policy && { value: DENY_ALL, document: policy.toString(), grantor: undefined };
   return {
-    policy: (await granted('s3.policy', (document, bucket) => BucketPolicy.parse(document, bucket))) ?? unreadable,
+    policy:
+      (await granted('s3.policy', (document, { bucket, knowsVersions }) => BucketPolicy.parse(document, bucket, knowsVersions !== true))) ??
+      unreadable,
     acl: await granted('s3.acl', (document) => document as Audience),
     lifecycle: await granted('s3.lifecycle', (document) => parseLifecycle(Buffer.from(document))),
     block: block ? (attempt(block, parsePublicAccessBlock) ?? FULL_BLOCK) : NO_BLOCK,

@@ -160,16 +160,20 @@ export class Exchange {
     else this.send(status, headers);
   }
 
-  /** For work whose result is sent with `sendXml`. As in S3, a failure after the first whitespace is reported with status 200. */
-  async keepAlive<T>(work: Promise<T>): Promise<T> {
-    const timer = setInterval(() => {
-      if (!this.isPadded) this.writeHead(200, { 'content-type': 'application/xml' });
+  /** For work whose result is sent with `sendXml`. As in S3, a failure after the first whitespace is reported with status 200. The headers of `sendXml` come too late then, and `early` returns those that are sent instead. */
+  async keepAlive<T>(work: Promise<T>, early?: () => Promise<OutgoingHttpHeaders>): Promise<T> {
+    let isRunning = true;
+    const pad = (headers: OutgoingHttpHeaders): void => {
+      if (!isRunning) return;
+      if (!this.isPadded) this.writeHead(200, { ...headers, 'content-type': 'application/xml' });
       this.response.write(this.isPadded ? ' ' : XML_DECLARATION);
       this.isPadded = true;
-    }, KEEP_ALIVE_MS);
+    };
+    const timer = setInterval(() => (early && !this.isPadded ? void early().then(pad, () => pad({})) : pad({})), KEEP_ALIVE_MS);
     try {
       return await work;
     } finally {
+      isRunning = false;
       clearInterval(timer);
     }
   }

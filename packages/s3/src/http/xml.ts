@@ -81,7 +81,15 @@ export function parseXml(bytes: Buffer, rootName: string): XmlElement {
   return root;
 }
 
-type XmlValue = string | number | boolean | XmlFields | Typed | undefined;
+type XmlValue = string | number | boolean | XmlFields | Typed | Named | undefined;
+
+/** An element with a name of its own, for a list that mixes kinds. */
+export class Named {
+  constructor(
+    readonly name: string,
+    readonly fields: XmlFields,
+  ) {}
+}
 
 /** The content of an element with the attribute `xsi:type`. */
 export class Typed {
@@ -101,7 +109,7 @@ export function formatXml(name: string, content: XmlFields | string): string {
   return `<${name}${name === 'Error' ? '' : ` xmlns="${NAMESPACE}"`}>${contentOf(content)}</${name}>`;
 }
 
-function contentOf(value: Exclude<XmlValue, Typed | undefined>): string {
+function contentOf(value: Exclude<XmlValue, Typed | Named | undefined>): string {
   if (typeof value !== 'object') return typeof value === 'string' ? escapeText(value) : String(value);
   let text = '';
   for (const name in value) {
@@ -113,6 +121,7 @@ function contentOf(value: Exclude<XmlValue, Typed | undefined>): string {
 }
 
 function elementOf(name: string, value: XmlValue): string {
+  if (value instanceof Named) return elementOf(value.name, value.fields);
   if (value instanceof Typed) return `<${name} xmlns:xsi="${XSI_NAMESPACE}" xsi:type="${value.type}">${contentOf(value.fields)}</${name}>`;
   return value === undefined ? '' : `<${name}>${contentOf(value)}</${name}>`;
 }

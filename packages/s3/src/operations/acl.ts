@@ -3,12 +3,13 @@ import type { Exposure } from '@daos/dfs/keyspace';
 
 import type { Audience } from '../access/access.js';
 import { readDocument } from '../body/payload.js';
-import { S3Error, noSuchKey, notImplemented } from '../errors.js';
+import { S3Error, notImplemented } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import { Typed, parseXml, type XmlFields } from '../http/xml.js';
 import { encodeRecord, recordOf, type Description } from '../object_record.js';
 import { ownerXml, type BucketCall, type Call } from './call.js';
 import { withObject } from './get_object.js';
+import { requireObject, versionHeaders } from './versioning.js';
 
 const GROUPS: Readonly<Record<Audience, string>> = {
   'public-read': 'http://acs.amazonaws.com/groups/global/AllUsers',
@@ -53,13 +54,12 @@ export function getObjectAcl(call: BucketCall): Promise<void> {
 }
 
 export async function putObjectAcl(call: BucketCall): Promise<void> {
-  const { exchange, bucket, key, identity } = call;
+  const { exchange, bucket, key, versionId, identity } = call;
   const { exposure, ...acl } = await objectAclOf(call, await requestedAcl(call));
-  const before = await bucket.keyspace.annotate(key, identity, { setsTime: false, exposure }, (current) =>
+  const before = await bucket.keyspace.annotate(key, identity, { setsTime: false, exposure, versionId }, (current) =>
     encodeRecord({ ...recordOf(current), ...acl }),
   );
-  if (!before) throw noSuchKey();
-  exchange.send(200);
+  exchange.send(200, versionHeaders(requireObject(before, versionId).version));
 }
 
 export async function getBucketAcl(call: BucketCall): Promise<void> {

@@ -1,5 +1,5 @@
 import { Access } from '../access/access.js';
-import type { Action } from '../access/actions.js';
+import { actionOn, type Action } from '../access/actions.js';
 import type { Bucket } from '../buckets/bucket.js';
 import type { BucketCall, Call, OpenCall } from './call.js';
 
@@ -12,10 +12,17 @@ export function inBucket<T>(call: Call, label: string, work: (call: OpenCall) =>
   return buckets.use(label, open, { canRepeat: () => exchange.isRepeatable });
 }
 
-/** Runs `work` as an actor who may perform all of the actions. AccessDenied when there is none. */
-export function authorized<T>(call: OpenCall, actions: readonly Action[], key: string, work: (call: BucketCall) => Promise<T>): Promise<T> {
+/** Runs `work` as an actor who may perform all of the actions, on a version if one is named. AccessDenied when there is none. */
+export function authorized<T>(
+  call: OpenCall,
+  actions: readonly Action[],
+  key: string,
+  work: (call: BucketCall) => Promise<T>,
+  versionId?: string,
+): Promise<T> {
   const { buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls, exchange, caller, chain, bucket, access } = call;
-  return access.run(actions, key, (identity, hasNextActor) =>
+  const needed = versionId === undefined ? actions : actions.map((action) => actionOn(action, versionId));
+  return access.run(needed, key, (identity, hasNextActor) =>
     work({
       buckets,
       grants,
@@ -28,6 +35,7 @@ export function authorized<T>(call: OpenCall, actions: readonly Action[], key: s
       bucket,
       access,
       key,
+      versionId,
       identity,
       hasNextActor,
     }),

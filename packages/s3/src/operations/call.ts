@@ -38,6 +38,8 @@ export interface OpenCall extends Call {
 /** One attempt of a request, as one of its actors. */
 export interface BucketCall extends OpenCall {
   readonly key: string;
+  /** Undefined for the latest version. */
+  readonly versionId?: string | undefined;
   readonly identity: Identity;
   /** Another actor is tried if this one is refused before the body is consumed. */
   readonly hasNextActor: boolean;
@@ -57,11 +59,6 @@ export function parseInteger(name: string, text: string | undefined, min = 0, ma
   if (text === undefined) return undefined;
   if (/^\d+$/.test(text) && Number(text) >= min && Number(text) <= max) return Number(text);
   throw new S3Error('InvalidArgument', `${name} must be an integer from ${min} to ${max}.`);
-}
-
-/** Buckets are not versioned, so the only version of an object is `null`. An empty ID names no version. */
-export function checkVersion(versionId: string | undefined): void {
-  if (versionId && versionId !== 'null') throw new S3Error('InvalidArgument', 'Buckets have no versions but "null".');
 }
 
 export function ownerXml(uid: number, { user, uid: callerUid }: Identity): XmlFields {

@@ -1,6 +1,6 @@
 import { hash } from 'node:crypto';
 
-import { exposureOfAll, type Part, type Upload } from '@daos/dfs/keyspace';
+import { exposureOfAll, proposeVersionId, type Part, type Upload } from '@daos/dfs/keyspace';
 import { assert } from '@daos/gurt';
 
 import { checkChecksum, combineCrcs, compositeOf, createHasher, isCrc, parseAlgorithm, type Checksum } from '../body/checksums.js';
@@ -12,6 +12,8 @@ import { checksumXml, type BucketCall } from './call.js';
 import { writeCondition } from './conditions.js';
 import { withObject } from './get_object.js';
 import { digestsOf, uploadNoteOf, uploadOf, type PartNote } from './multipart.js';
+import type { Stored } from './put_object.js';
+import { earlyVersionHeaders, newVersionHeaders } from './versioning.js';
 
 const PART_BYTES_MIN = 5 * 1024 * 1024;
 /** An annotation has at most 64 KiB, and listings read it whole. */
@@ -28,13 +30,17 @@ interface Listed {
 export async function completeMultipartUpload(call: BucketCall): Promise<void> {
   const { exchange, key } = call;
   const listed = parsePartList(await readDocument(call, { isChecksummed: false }));
-  const completing = uploadOf(call)
+  const finding = uploadOf(call);
+  const completing = finding
     .then((upload) => complete(call, upload, listed))
     .catch((error: unknown) => completedEarlier(call, listed, error));
-  const { etag, checksum } = await exchange.keepAlive(completing);
+  const { etag, checksum, versionId } = await exchange.keepAlive(completing, async () =>
+    earlyVersionHeaders(call, versionIdOf(await finding)),
+  );
   const { bucket, rawPath } = exchange.target;
   const Location = exchange.origin + rawPath;
-  exchange.sendXml('CompleteMultipartUploadResult', { Location, Bucket: bucket, Key: key, ETag: quoted(etag), ...checksumXml(checksum) });
+  const result = { Location, Bucket: bucket, Key: key, ETag: quoted(etag), ...checksumXml(checksum) };
+  exchange.sendXml('CompleteMultipartUploadResult', result, newVersionHeaders(versionId));
 }
 
 export function parsePartList(document: Buffer): Listed[] {
@@ -54,7 +60,7 @@ export function parsePartList(document: Buffer): Listed[] {
   return listed;
 }
 
-async function complete(call: BucketCall, upload: Upload, listed: readonly Listed[]): Promise<ObjectRecord> {
+async function complete(call: BucketCall, upload: Upload, listed: readonly Listed[]): Promise<Stored> {
   const { exchange, bucket, identity } = call;
   const { headers, tags, audience, grant, exposure } = uploadNoteOf(upload);
   let record: ObjectRecord | undefined;
@@ -75,19 +81,25 @@ async function complete(call: BucketCall, upload: Upload, listed: readonly Liste
     assert(record, 'parts are selected before they are published');
     return record;
   };
-  await bucket.keyspace.completeUpload(upload, identity, {
+  const versionId = await bucket.keyspace.completeUpload(upload, identity, {
     select,
     annotation: () => encodeRecord(selected()),
     exposure: () => exposureOfAll(exposure, notes),
     condition: writeCondition(exchange, identity),
+    proposedId: versionIdOf(upload),
   });
-  return selected();
+  return { ...selected(), versionId };
+}
+
+/** The same for every request that completes it. */
+function versionIdOf({ createdMs, id }: Upload): string {
+  return proposeVersionId(createdMs, id);
 }
 
 /** A request that is repeated, after the first or beside it, succeeds as long as the object is the one that it asks for. */
-async function completedEarlier(call: BucketCall, listed: readonly Listed[], error: unknown): Promise<ObjectRecord> {
+async function completedEarlier(call: BucketCall, listed: readonly Listed[], error: unknown): Promise<Stored> {
   if (toS3Error(error).code === 'BadDigest') throw error;
-  const record = await withObject(call, (_, found) => found).catch(() => undefined);
+  const record = await withObject(call, ({ info }, found) => ({ ...found, versionId: info.version?.id })).catch(() => undefined);
   if (record && record.uploadId === call.exchange.query.get('uploadId') && record.etag === etagOf(listed)) return record;
   throw error;
 }

@@ -2,17 +2,17 @@
 import { S3Error, toS3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import { parseCopySource } from '../http/target.js';
-import { checkVersion, type Call } from './call.js';
+import type { Call } from './call.js';
+import { parseVersionId } from './versioning.js';
 
 const HEADER = 'x-amz-copy-source';
 
 type Operation = (call: Call) => Promise<void>;
 
-export function copySourceOf(exchange: Exchange): { bucket: string; key: string } {
+export function copySourceOf(exchange: Exchange): { bucket: string; key: string; versionId: string | undefined } {
   const { bucket, key, query } = parseCopySource(exchange.header(HEADER) ?? '');
-  checkVersion(query.get('versionId'));
   if (bucket === '' || key === '') throw new S3Error('InvalidArgument', `${HEADER} must have the form BUCKET/KEY.`);
-  return { bucket, key };
+  return { bucket, key, versionId: parseVersionId(query.get('versionId')) };
 }
 
 /** Tries the key with spaces, and then the literal one. `copy` includes the authorization, because a policy can depend on the source. */
@@ -29,9 +29,9 @@ export function withEitherPlus(copy: Operation): Operation {
     try {
       await copy(call);
     } catch (first) {
-      if (!['NoSuchKey', 'AccessDenied'].includes(toS3Error(first).code)) throw first;
+      if (!['NoSuchKey', 'NoSuchVersion', 'AccessDenied'].includes(toS3Error(first).code)) throw first;
       await copyLiteral().catch((second: unknown) => {
-        throw toS3Error(second).code === 'NoSuchKey' ? first : second;
+        throw ['NoSuchKey', 'NoSuchVersion'].includes(toS3Error(second).code) ? first : second;
       });
     }
   };

@@ -1,14 +1,16 @@
 import { DaosError } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
-import { forEachLimit } from '@daos/gurt';
+import type { Deleted } from '@daos/dfs/keyspace';
 
 import { readDocument } from '../body/payload.js';
+import { forEachByKey } from '../by_key.js';
 import { toS3Error } from '../errors.js';
 import { normalizeKey } from '../http/target.js';
 import { malformedXml, parseXml, type XmlFields } from '../http/xml.js';
 import { authorized } from './authorized.js';
-import { checkVersion, type BucketCall, type OpenCall } from './call.js';
+import type { BucketCall, OpenCall } from './call.js';
 import { deleteCondition } from './conditions.js';
+import { parseVersionId, versionHeaders } from './versioning.js';
 
 const KEYS_MAX = 1000;
 const DELETES_IN_FLIGHT = 16;
@@ -20,12 +22,12 @@ interface Deletion {
 }
 
 export async function deleteObject(call: BucketCall): Promise<void> {
-  const { exchange } = call;
+  const { exchange, versionId } = call;
   const [etag, size, modified] = ['if-match', 'x-amz-if-match-size', 'x-amz-if-match-last-modified-time'].map((name) =>
     exchange.header(name),
   );
-  await remove(call, [etag, size, modified]);
-  exchange.send(204);
+  const deleted = await remove(call, [etag, size, modified]);
+  exchange.send(204, versionHeaders(deleted ?? (versionId === undefined ? undefined : { id: versionId, isMarker: false })));
 }
 
 export async function deleteObjects(call: OpenCall): Promise<void> {
@@ -38,26 +40,38 @@ export async function deleteObjects(call: OpenCall): Promise<void> {
     return { Key: normalizeKey(object.required('Key')), VersionId: object.optional('VersionId') || undefined, condition };
   });
   if (objects.length === 0 || objects.length > KEYS_MAX) throw malformedXml(`it must name 1 to ${KEYS_MAX} objects`);
-  const errors = new Map<number, XmlFields>();
-  const deleteOne = async ([i, { Key, VersionId, condition }]: [number, Deletion]): Promise<void> => {
+  const [errors, markers] = [new Map<Deletion, XmlFields>(), new Map<Deletion, XmlFields>()];
+  const deleteOne = async (object: Deletion): Promise<void> => {
+    const { Key, VersionId, condition } = object;
     try {
-      checkVersion(VersionId);
       const actions = condition[0] === undefined ? (['DeleteObject'] as const) : (['DeleteObject', 'GetObject'] as const);
-      await authorized(call, actions, Key, (actor) => remove(actor, condition));
+      const deleted = await authorized(call, actions, Key, (actor) => remove(actor, condition), parseVersionId(VersionId));
+      if (deleted?.isMarker) markers.set(object, { DeleteMarker: true, DeleteMarkerVersionId: deleted.id });
     } catch (error) {
       // With the store unavailable, each further key would wait for its own timeout.
       if (error instanceof DaosError) throw error;
       const { code, message } = toS3Error(error);
-      errors.set(i, { Key, VersionId, Code: code, Message: message });
+      errors.set(object, { Key, VersionId, Code: code, Message: message });
     }
   };
-  await exchange.keepAlive(deleteTogether(call, objects).then((rest) => forEachLimit(rest, DELETES_IN_FLIGHT, deleteOne)));
-  const deleted = objects.flatMap(({ Key, VersionId }, i) => (isQuiet || errors.has(i) ? [] : [{ Key, VersionId }]));
-  exchange.sendXml('DeleteResult', { Deleted: deleted, Error: objects.map((_, i) => errors.get(i)) });
+  const deleting = deleteTogether(call, objects).then((rest) =>
+    forEachByKey(oldestFirst(rest), ({ Key }) => Key, DELETES_IN_FLIGHT, deleteOne),
+  );
+  await exchange.keepAlive(deleting);
+  const deleted = objects.flatMap((one) =>
+    isQuiet || errors.has(one) ? [] : [{ Key: one.Key, VersionId: one.VersionId, ...markers.get(one) }],
+  );
+  exchange.sendXml('DeleteResult', { Deleted: deleted, Error: objects.map((object) => errors.get(object)) });
 }
 
-/** Deletes objects without conditions in shared commits, as the first actor who may. Returns the others with their positions. */
-async function deleteTogether({ access, bucket }: OpenCall, objects: readonly Deletion[]): Promise<[number, Deletion][]> {
+/** IDs sort by age. In this order, no version becomes current only to be deleted next. Those without a time are of latest versions, and markers are added last. */
+function oldestFirst(objects: readonly Deletion[]): Deletion[] {
+  const rankOf = ({ VersionId }: Deletion): string => VersionId?.replace(/^null$/, '').replace(/^0{16}/, 'y') ?? 'z';
+  return objects.toSorted((a, b) => Number(rankOf(a) > rankOf(b)) - Number(rankOf(a) < rankOf(b)));
+}
+
+/** Deletes objects without versions and conditions in shared commits, as the first actor who may. Returns the others. */
+async function deleteTogether({ access, bucket }: OpenCall, objects: readonly Deletion[]): Promise<Deletion[]> {
   const isPlain = ({ VersionId = 'null', condition }: Deletion): boolean =>
     VersionId === 'null' && condition.every((part) => part === undefined);
   const actors = objects.filter(isPlain).flatMap(({ Key }) => {
@@ -65,12 +79,14 @@ async function deleteTogether({ access, bucket }: OpenCall, objects: readonly De
     return actor ? [[Key, actor] as const] : [];
   });
   const gone = await bucket.keyspace.removeFiles(new Map(actors));
-  return [...objects.entries()].filter(([, object]) => !isPlain(object) || !gone.has(object.Key));
+  return objects.filter((object) => !isPlain(object) || !gone.has(object.Key));
 }
 
 /** A key that is not a valid path does not exist, which is no error. */
-async function remove({ bucket, key, identity }: BucketCall, [etag, size, modified]: readonly (string | undefined)[]): Promise<void> {
-  await bucket.keyspace.remove(key, identity, deleteCondition(identity, etag, size, modified)).catch((error: unknown) => {
+async function remove(call: BucketCall, [etag, size, modified]: readonly (string | undefined)[]): Promise<Deleted | undefined> {
+  const { bucket, key, versionId, identity } = call;
+  return bucket.keyspace.remove(key, identity, deleteCondition(identity, etag, size, modified), { versionId }).catch((error: unknown) => {
     if (!isDfsError(error, 'EINVAL')) throw error;
+    return undefined;
   });
 }

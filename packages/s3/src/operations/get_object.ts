@@ -9,7 +9,7 @@ import { PUBLIC } from '../access/access.js';
 import { typeOf } from '../body/checksums.js';
 import { enforcerOf } from '../buckets/expiring_keys.js';
 import { expiryOf, type Expirable } from '../buckets/lifecycle.js';
-import { S3Error, noSuchKey, notImplemented } from '../errors.js';
+import { S3Error, notImplemented } from '../errors.js';
 import { headerValue, type Exchange } from '../http/exchange.js';
 import { parseRange, type ByteRange } from '../http/range.js';
 import { uriEncode } from '../http/target.js';
@@ -27,24 +27,27 @@ import {
 } from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumHeaders, checksumXml, integerParameter, parseInteger, type BucketCall } from './call.js';
 import { isNotModified } from './conditions.js';
+import { absence, versionHeaders } from './versioning.js';
 
 export const OVERRIDE_PREFIX = 'response-';
 
 /** Runs `use` with one version of a key. A key that is not a valid path does not exist. */
 export async function withObject<T>(
-  { bucket, access, key, identity }: BucketCall,
+  { bucket, access, key, versionId, identity }: BucketCall,
   use: (object: OpenKey, record: ObjectRecord) => Promise<T> | T,
   isWhole = false,
 ): Promise<T> {
   let object: OpenKey | undefined;
   try {
-    object = await bucket.keyspace.open(key, identity, { isWhole });
+    object = await bucket.keyspace.open(key, identity, { isWhole, versionId, findsMarker: true });
   } catch (error) {
     if (!isDfsError(error, 'EINVAL')) throw error;
   }
   // As in S3, whoever may not list a bucket does not learn which keys are missing.
-  if (!object)
-    throw identity === PUBLIC && access.actors(['ListBucket'], '').length === 0 ? access.denial(['GetObject'], key) : noSuchKey();
+  if (!object || object.info.version?.isMarker) {
+    const isHidden = identity === PUBLIC && access.actors(['ListBucket'], '').length === 0;
+    throw isHidden ? access.denial(['GetObject'], key) : absence(object?.info, versionId);
+  }
   try {
     const record = recordOf(object.info);
     if (identity === PUBLIC && !(await access.isPublished(object.info, record))) throw access.denial(['GetObject'], key);
@@ -76,7 +79,7 @@ export function getObject(call: BucketCall): Promise<void> {
   const send = async (object: OpenKey, record: ObjectRecord): Promise<void> => {
     const { info } = object;
     const [etag, modified] = [quoted(record.etag), lastModifiedOf(info).toUTCString()];
-    const headers: OutgoingHttpHeaders = { etag, 'last-modified': modified };
+    const headers: OutgoingHttpHeaders = { etag, 'last-modified': modified, ...versionHeaders(info.version) };
     if (isNotModified(exchange, info, record.etag)) {
       for (const [name, value] of record.headers) if (name === 'cache-control' || name === 'expires') headers[name] = value;
       return exchange.send(304, headers);
@@ -84,10 +87,12 @@ export function getObject(call: BucketCall): Promise<void> {
     headers['accept-ranges'] = 'bytes';
     headers['x-content-type-options'] = 'nosniff';
     headers['content-type'] = typeByExtension(info.key);
-    Object.assign(
-      headers,
-      expirationHeader(call, info, record.tags, (user) => canRemove(user, info)),
-    );
+    // The rules for current versions do not apply to others.
+    if (info.version?.retiredMs === undefined)
+      Object.assign(
+        headers,
+        expirationHeader(call, info, record.tags, (user) => canRemove(user, info)),
+      );
     for (const [name, value] of record.headers) headers[name] = value;
     // The route admits only those of content headers.
     for (const [name, value] of exchange.query) {
@@ -130,7 +135,10 @@ export function getObjectAttributes(call: BucketCall): Promise<void> {
       throw new S3Error('InvalidArgument', `x-amz-object-attributes must list some of ${Object.keys(attributes).join(', ')}.`);
     }
     const chosen = Object.fromEntries(Object.entries(attributes).filter(([name]) => wanted.includes(name)));
-    exchange.sendXml('GetObjectAttributesResponse', chosen, { 'last-modified': lastModifiedOf(info).toUTCString() });
+    exchange.sendXml('GetObjectAttributesResponse', chosen, {
+      'last-modified': lastModifiedOf(info).toUTCString(),
+      ...versionHeaders(info.version),
+    });
   });
 }
 

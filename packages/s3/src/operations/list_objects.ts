@@ -2,6 +2,7 @@ import { randomBytes } from 'node:crypto';
 
 import type { KeyInfo, ListResult } from '@daos/dfs/keyspace';
 
+import { actionOn } from '../access/actions.js';
 import { typeOf } from '../body/checksums.js';
 import { S3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
@@ -55,7 +56,7 @@ export async function listObjects(call: BucketCall): Promise<void> {
     Prefix: parameters.prefix,
     Marker: parameters.encode(marker),
     NextMarker: parameters.encode(page.next),
-    Contents: await objectsXml(call, parameters, page, true),
+    Contents: await objectsXml(call, parameters, page.keys, true),
     CommonPrefixes: parameters.prefixesXml(page.prefixes),
   });
 }
@@ -73,23 +74,7 @@ export async function listObjectsV2(call: BucketCall): Promise<void> {
     StartAfter: parameters.encode(startAfter),
     ContinuationToken: token,
     NextContinuationToken: page.next && `1${listing}${Buffer.from(page.next).toString('base64url')}`,
-    Contents: await objectsXml(call, parameters, page, query.get('fetch-owner') === 'true'),
-    CommonPrefixes: parameters.prefixesXml(page.prefixes),
-  });
-}
-
-/** Each object has the one version `null`. */
-export async function listObjectVersions(call: BucketCall): Promise<void> {
-  const { exchange } = call;
-  const marker = exchange.query.get('key-marker') ?? '';
-  const { page, parameters, head } = await list(call, marker);
-  exchange.sendXml('ListVersionsResult', {
-    ...head,
-    KeyMarker: parameters.encode(marker),
-    VersionIdMarker: exchange.query.get('version-id-marker') ?? '',
-    NextKeyMarker: parameters.encode(page.next),
-    NextVersionIdMarker: page.next && 'null',
-    Version: (await objectsXml(call, parameters, page, true)).map((object) => ({ ...object, VersionId: 'null', IsLatest: true })),
+    Contents: await objectsXml(call, parameters, page.keys, query.get('fetch-owner') === 'true'),
     CommonPrefixes: parameters.prefixesXml(page.prefixes),
   });
 }
@@ -117,12 +102,17 @@ function parseToken(token: string): { listing: string; after: string } {
 }
 
 /** The digest of a short file reveals its content, so only those who may read a file see it. */
-async function objectsXml(call: BucketCall, parameters: ListParameters, { keys }: ListResult, hasOwner: boolean): Promise<XmlFields[]> {
+export async function objectsXml(
+  call: BucketCall,
+  parameters: ListParameters,
+  keys: readonly KeyInfo[],
+  hasOwner: boolean,
+): Promise<XmlFields[]> {
   const objects: XmlFields[] = [];
   const hasMetadata = call.exchange.query.get('metadata') === 'true';
   for (const info of keys) {
     const record = recordOf(info);
-    const shown = (await call.access.mayRead(info, record)) ? record : bareRecordOf(info);
+    const shown = (await call.access.mayRead(info, record, actionOn('GetObject', oldVersionOf(info)))) ? record : bareRecordOf(info);
     const object = objectXml(parameters, info, shown, hasOwner ? ownerXml(info.uid, call.identity) : undefined);
     objects.push(hasMetadata && shown === record ? { ...object, ...(await metadataXml(call, info, record)) } : object);
   }
@@ -136,8 +126,12 @@ async function metadataXml({ access }: BucketCall, info: KeyInfo, record: Object
     const element = name.startsWith('x-') ? name.replace(/(?<=^|-)[a-z]/g, (letter) => letter.toUpperCase()) : name;
     if (ELEMENT_NAME.test(element)) UserMetadata[element] = Buffer.from(value, 'latin1').toString();
   }
-  const showsTags = record.tags.length > 0 && (await access.mayRead(info, record, 'GetObjectTagging'));
+  const showsTags = record.tags.length > 0 && (await access.mayRead(info, record, actionOn('GetObjectTagging', oldVersionOf(info))));
   return { UserMetadata, UserTags: showsTags ? formatQuery(record.tags) : undefined };
+}
+
+function oldVersionOf({ version }: KeyInfo): string | undefined {
+  return version?.retiredMs === undefined ? undefined : version.id;
 }
 
 function objectXml(parameters: ListParameters, info: KeyInfo, { etag, checksum }: ObjectRecord, Owner: XmlFields | undefined): XmlFields {

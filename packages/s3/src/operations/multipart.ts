@@ -10,7 +10,7 @@ import type { XmlFields } from '../http/xml.js';
 import { PARTS_MAX, quoted } from '../object_record.js';
 import { PAGE_ITEMS_MAX, checksumXml, integerParameter, ownerXml, type BucketCall } from './call.js';
 import { ListParameters } from './list_objects.js';
-import { descriptionOf, exposureOfSource, withCopySource, type NewObject } from './put_object.js';
+import { descriptionOf, exposureOfSource, sourceVersionHeaders, withCopySource, type NewObject } from './put_object.js';
 
 /** The note of an upload's record, whose version covers it. */
 export interface UploadNote extends NewObject {
@@ -64,19 +64,16 @@ export async function uploadPart(call: BucketCall): Promise<void> {
 export async function uploadPartCopy(call: BucketCall): Promise<void> {
   const { exchange } = call;
   const [number, upload] = [partNumberOf(call), await uploadOf(call)];
-  const copy = withCopySource(call, (object) => {
+  const copy = withCopySource(call, async (object) => {
     const [header, { size }] = [exchange.header('x-amz-copy-source-range'), object.info];
     const { offset, length } = header === undefined ? { offset: 0, length: size } : parseCopyRange(header, size);
     if (length > BODY_BYTES_MAX) throw new S3Error('EntityTooLarge', 'A part can have at most 5 GiB.');
     const content = new DigestedData(length, object.read(offset, length), uploadNoteOf(upload).algorithm);
-    return storePart(call, upload, number, content, exposureOfSource(call, object.info));
+    return { ...(await storePart(call, upload, number, content, exposureOfSource(call, object.info))), source: object.info };
   });
-  const { etag, checksum } = await exchange.keepAlive(copy);
-  exchange.sendXml('CopyPartResult', {
-    LastModified: new Date().toISOString(),
-    ETag: quoted(etag),
-    ...checksumXml(checksum, { withType: false }),
-  });
+  const { etag, checksum, source } = await exchange.keepAlive(copy);
+  const result = { LastModified: new Date().toISOString(), ETag: quoted(etag), ...checksumXml(checksum, { withType: false }) };
+  exchange.sendXml('CopyPartResult', result, sourceVersionHeaders(source));
 }
 
 export async function abortMultipartUpload(call: BucketCall): Promise<void> {

@@ -11,6 +11,7 @@ import { CONTENT_HEADERS, quoted } from '../object_record.js';
 import { checksumHeaders, type BucketCall } from './call.js';
 import { descriptionOf, store } from './put_object.js';
 import { tagsOfDocument } from './tagging.js';
+import { newVersionHeaders } from './versioning.js';
 
 /** `x-amz-` fields that do not mean what the header of that name means. */
 const NO_HEADER = /^x-amz-(content-sha256|copy-source.*|decoded-content-length|trailer)$/;
@@ -38,10 +39,10 @@ export function adoptForm(exchange: Exchange, form: Form): void {
 export async function postObject(call: BucketCall): Promise<void> {
   const { exchange, key } = call;
   const { fields, target } = exchange;
-  const { etag, checksum } = await store(call, await descriptionOf(call), objectPayload(call));
+  const { etag, checksum, versionId } = await store(call, await descriptionOf(call), objectPayload(call));
   const [Bucket, ETag] = [target.bucket, quoted(etag)];
   const Location = `${exchange.origin}${target.rawPath.replace(/\/?$/, '/')}${uriEncode(key, true)}`;
-  const headers = { etag: ETag, location: Location, ...checksumHeaders(checksum) };
+  const headers = { etag: ETag, location: Location, ...checksumHeaders(checksum), ...newVersionHeaders(versionId) };
   const redirect = fields.get('success_action_redirect') ?? fields.get('redirect') ?? '';
   const status = fields.get('success_action_status');
   if (/^https?:/i.test(redirect) && URL.canParse(redirect)) {

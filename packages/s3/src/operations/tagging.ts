@@ -1,11 +1,12 @@
 import { readDocument } from '../body/payload.js';
-import { S3Error, noSuchKey } from '../errors.js';
+import { S3Error } from '../errors.js';
 import type { Exchange } from '../http/exchange.js';
 import { parseQuery } from '../http/target.js';
 import { formatXml, malformedXml, parseXml, type XmlFields } from '../http/xml.js';
 import { encodeRecord, recordOf, type Pairs } from '../object_record.js';
 import type { BucketCall } from './call.js';
 import { withObject } from './get_object.js';
+import { requireObject, versionHeaders } from './versioning.js';
 
 const OBJECT_TAGS_MAX = 10;
 const BUCKET_TAGS_MAX = 50;
@@ -22,17 +23,15 @@ export function tagsOfDocument(document: Buffer): Pairs {
 }
 
 export function getObjectTagging(call: BucketCall): Promise<void> {
-  return withObject(call, (_, { tags }) => call.exchange.sendXml('Tagging', tagsXml(tags)));
+  return withObject(call, ({ info }, { tags }) => call.exchange.sendXml('Tagging', tagsXml(tags), versionHeaders(info.version)));
 }
 
 export async function putObjectTagging(call: BucketCall): Promise<void> {
-  await setTags(call, tagsOfDocument(await readDocument(call)));
-  call.exchange.send(200);
+  call.exchange.send(200, await setTags(call, tagsOfDocument(await readDocument(call))));
 }
 
 export async function deleteObjectTagging(call: BucketCall): Promise<void> {
-  await setTags(call, []);
-  call.exchange.send(204);
+  call.exchange.send(204, await setTags(call, []));
 }
 
 export async function getBucketTagging({ exchange, bucket }: BucketCall): Promise<void> {
@@ -51,11 +50,12 @@ export async function deleteBucketTagging({ exchange, bucket }: BucketCall): Pro
   exchange.send(204);
 }
 
-async function setTags({ bucket, key, identity }: BucketCall, tags: Pairs): Promise<void> {
-  const before = await bucket.keyspace.annotate(key, identity, { setsTime: false }, (current) =>
+/** Returns the headers of the response. */
+async function setTags({ bucket, key, versionId, identity }: BucketCall, tags: Pairs): Promise<Record<string, string>> {
+  const before = await bucket.keyspace.annotate(key, identity, { setsTime: false, versionId }, (current) =>
     encodeRecord({ ...recordOf(current), tags }),
   );
-  if (!before) throw noSuchKey();
+  return versionHeaders(requireObject(before, versionId).version);
 }
 
 export function parseTags(document: Buffer, countMax: number): Pairs {
