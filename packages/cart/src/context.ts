@@ -337,6 +337,14 @@ export class CartContext implements RpcCaller {
     return bulkTransfer(this, transfer, options);
   }
 
+  /**
+   * For an engine that runs without its services: RPCs without a handler fail with DER_UNREACH and this reason, so that callers wait as
+   * for a stopped engine. They would take DER_UNREG for the sign of an older release.
+   */
+  declineUnregistered(reason: string): void {
+    this.serverSide.declineReason = reason;
+  }
+
   /** Lets requests in. */
   open(): void {
     this.serverSide.admission = 'open';
@@ -458,6 +466,7 @@ export class CartContext implements RpcCaller {
       tag: this.tag,
       group: this.group,
       admission,
+      declineReason: undefined,
       faultHook: this.options.faultHook,
       onInternalError: this.onInternalError,
       onImpostor: this.onImpostor,

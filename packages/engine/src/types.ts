@@ -99,7 +99,7 @@ export interface TargetXstream {
   readonly engine: EngineInfo;
   readonly hlc: Hlc;
   /** Sending side of this xstream's network context, and its RPCs to many engines at once. */
-  readonly cart: RpcCaller & Pick<CartContext, 'bulkCreate' | 'collective' | 'handleCollective' | 'handleRelay'>;
+  readonly cart: RpcCaller & Pick<CartContext, 'bulkCreate' | 'collective' | 'declineUnregistered' | 'handleCollective' | 'handleRelay'>;
 
   /** Decides when requests and background work of this xstream run. In the system xstream everything runs at once. */
   readonly sched: XstreamScheduler;

@@ -4,6 +4,8 @@ import { ManualClock } from '@daos/gurt/testing';
 import { LeaderSearch, dcPoolConnect, dcRsvcCall, type DcSystem, type ServicePeer } from '@daos/pool/dc';
 import { defineServiceRpc, type ServiceReply, type ServiceRequest } from '@daos/pool/rpc';
 
+import { servicePeer } from '../src/dc/connect.js';
+
 const ECHO = defineServiceRpc({
   name: 'ECHO',
   module: 2,
@@ -171,6 +173,18 @@ describe('call of a replicated service', () => {
       der: 'CANCELED',
     });
   });
+});
+
+it('a client that has found its pool waits while the management service refuses to name the replicas', async () => {
+  const cart = new FakeCart((rank, { body }) => (rank === 7 ? done(body.n, 7) : status('NOTREPLICA')));
+  const found = { uuid: uuidGenerate(), serviceRanks: [2] };
+  let asked = 0;
+  const findPool = async () => {
+    if (++asked === 1) throw new DaosError('NO_SERVICE', 'the system checker is enabled');
+    return { ...found, serviceRanks: [7] };
+  };
+  const system = { cart, hlc: new Hlc(), findPool } as unknown as DcSystem;
+  expect([(await dcRsvcCall(servicePeer(system, found), ECHO, UUID_NIL, { n: 5 })).body, asked]).toEqual([{ n: 5 }, 2]);
 });
 
 it('a connection gives the service only the time that the lookup of the pool has left', async () => {

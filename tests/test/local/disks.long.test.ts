@@ -2,7 +2,9 @@ import { randomBytes } from 'node:crypto';
 import { mkdirSync, mkdtempSync, readFileSync, readdirSync, renameSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
+import { setTimeout as sleep } from 'node:timers/promises';
 
+import { daosInit } from '@daos/client';
 import { until } from '@daos/gurt/testing';
 
 import { runCommand } from '../../src/commands.js';
@@ -51,6 +53,17 @@ async function interrupted(line: string, step: string): Promise<void> {
   await succeeds(line);
 }
 
+/** Repeats each call until `work` is done. */
+async function failuresDuring(work: Promise<void>, calls: readonly (() => Promise<unknown>)[]): Promise<string[]> {
+  const failures = new Set<string>();
+  let isDone = false;
+  const repeat = async (call: () => Promise<unknown>): Promise<void> => {
+    for (; !isDone; await sleep(100)) await call().catch((error: unknown) => failures.add(String(error)));
+  };
+  await Promise.all([work.finally(() => (isDone = true)), ...calls.map(repeat)]);
+  return [...failures];
+}
+
 describe('daos_local on disks', () => {
   it(
     'exchanges one of two while it serves, resumes from the new one, and completes an interrupted replacement',
@@ -73,6 +86,26 @@ describe('daos_local on disks', () => {
       expect(readdirSync(join(cwd, 'away'))).not.toContain('engine.replaced');
       expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 1, next: null });
       await writeAndCompare();
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'makes running clients wait, and not fail, while two disks resume from one',
+    async () => {
+      await start('ab');
+      await using daos = await daosInit({ agentDir: join(service.dir, 'run') });
+      const pool = await daos.poolConnect('tank', { mode: 'rw' });
+      await pool.contCreate({ label: 'values' });
+      const values = await (await pool.contOpen('values', { mode: 'rw' })).kvCreate();
+      const patient = { timeoutMs: TIMEOUT_MS };
+      const calls = [() => pool.query(patient), () => values.put('key', Buffer.from('value'), patient), () => values.get('key', patient)];
+
+      await service.kill();
+      renameSync(join(cwd, 'b'), join(cwd, 'away'));
+      expect(await failuresDuring(start('a', '--degraded'), calls)).toEqual([]);
+      await succeeds('disk replace b c');
+      expect(await failuresDuring(succeeds('disk replace a d'), calls)).toEqual([]);
     },
     TIMEOUT_MS,
   );

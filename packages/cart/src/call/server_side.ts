@@ -34,6 +34,8 @@ export interface ServerSide extends ConnectionSide, Judge {
   readonly tag: number;
   /** `closed`: requests wait unread. `draining`: they are refused, those being served go on. */
   admission: 'closed' | 'open' | 'draining';
+  /** See `CartContext.declineUnregistered`. */
+  declineReason: string | undefined;
   /** Strikes replies. */
   faultHook: FaultHook | undefined;
   /** See `CartListenOptions`. */

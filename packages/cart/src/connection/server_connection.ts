@@ -299,6 +299,8 @@ export class ServerConnection extends Connection {
   }
 
   private unregistered(opcode: number): DaosError {
+    const { declineReason, group } = this.side;
+    if (declineReason !== undefined) return new DaosError('UNREACH', `rank ${group.selfRankOnWire} does not serve: ${declineReason}`);
     const text = `0x${opcode.toString(16).padStart(8, '0')}`;
     this.side.complaints.run(`${this.peerKey} opcode`, (suppressed) => {
       log.warn(`${this.peer} sent unknown opcode ${text}`, suppressed > 0 ? { suppressed } : undefined);

@@ -13,6 +13,8 @@ import { poolMethods } from './pool_call.js';
 import { serveResize } from './pool_resize.js';
 import { findPoolByLabel, findPoolByUuid, listPools } from './upcall.js';
 
+const CHECKER_ENABLED = 'the system checker is enabled; pools are available after `dmg check disable` and `dmg system start`';
+
 /**
  * The management module: what daos_server asks of an engine (dRPC), what engines ask of each other to make and remove
  * pools, and what clients ask to find pools. All of it lives in the system xstream.
@@ -25,15 +27,18 @@ export const mgmtModule: EngineModule = {
 };
 
 /** The management module of an engine in check mode: the engine joins the group, and tells clients why it has no pools for them. */
-export const mgmtCheckModeModule: EngineModule = { ...mgmtModule, start: (xs) => (xs.kind === 'system' ? startCheckMode(xs) : {}) };
+export const mgmtCheckModeModule: EngineModule = {
+  ...mgmtModule,
+  start(xs) {
+    xs.cart.declineUnregistered(CHECKER_ENABLED);
+    return xs.kind === 'system' ? startCheckMode(xs) : {};
+  },
+};
 
 function startCheckMode(xs: Xstream): ModuleInstance {
   const group = new GroupDistribution(xs);
   const refuse = (): never => {
-    throw new DaosError(
-      'NO_SERVICE',
-      'the system checker is enabled; pools are available after `dmg check disable` and `dmg system start`',
-    );
+    throw new DaosError('NO_SERVICE', CHECKER_ENABLED);
   };
   const methods = engineMethods(xs, group);
   xs.handleDrpc(DrpcModule.MGMT, async (method, body) => (methods.get(method) ?? refuse)(body));

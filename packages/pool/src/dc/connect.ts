@@ -1,4 +1,4 @@
-import { DaosError, PoolConnectFlag, PoolMap, uuidGenerate, type Uuid } from '@daos/common';
+import { DaosError, PoolConnectFlag, PoolMap, isDaosError, uuidGenerate, type Uuid } from '@daos/common';
 
 import { POOL_CONNECT, POOL_LAYOUT_VERSION } from '../rpc.js';
 import { LeaderSearch } from './leader_search.js';
@@ -62,7 +62,12 @@ export function servicePeer(system: DcSystem, found: Omit<FoundPool, 'label'>): 
     hlc: system.hlc,
     pool: found.uuid,
     search: new LeaderSearch(found.serviceRanks),
-    findRanks: async () => (await system.findPool(found.uuid)).serviceRanks,
+    findRanks: async () => (await system.findPool(found.uuid).catch(asOutage)).serviceRanks,
     onMisaddressed: () => void system.refreshRanks?.(),
   };
+}
+
+/** While the checker is enabled, a new client fails at once, but one that has found its pool waits. */
+function asOutage(cause: unknown): never {
+  throw isDaosError(cause, 'NO_SERVICE') ? new DaosError('UNREACH', cause.detail, { cause }) : cause;
 }

@@ -91,9 +91,9 @@ export class Reconnector {
   }
 }
 
-/** The agent or the system is stopping, down or starting. Every release has these RPCs, so DER_UNREG means check mode. */
+/** The agent or the system is stopping, down or starting. */
 function isOutage(error: unknown): boolean {
-  return Retry.isUnreachable(error) || isDaosError(error, 'AGENT_COMM', 'SHUTDOWN', 'NOTLEADER', 'NOTREPLICA', 'AGAIN', 'UNINIT', 'UNREG');
+  return Retry.isUnreachable(error) || isDaosError(error, 'AGENT_COMM', 'SHUTDOWN', 'NOTLEADER', 'NOTREPLICA', 'AGAIN', 'UNINIT');
 }
 
 function explained(error: unknown, subject: string): unknown {
