@@ -118,6 +118,16 @@ describe('pool service', () => {
     await expect(set(PoolProp.GLOBAL_VERSION, 5n)).rejects.toMatchObject({ der: 'INVAL' });
   });
 
+  it('gives a new owner the rights of the former one, and refuses a name that is no principal', async () => {
+    await fixture.create({ acl: ['A::OWNER@:rw'] });
+    const setOwner = (value: string) => poolSetProps(fixture.service, fixture.op(), [{ number: PoolProp.OWNER, value }]);
+    for (const name of ['', 'bob', 'bob@x@']) await expect(setOwner(name)).rejects.toMatchObject({ der: 'INVAL' });
+    await setOwner('bob@');
+    await fixture.restart();
+    await expect(connect(ALICE, RO)).rejects.toMatchObject({ der: 'NO_PERM' });
+    expect(await connect(BOB, RW)).toBe(7);
+  });
+
   it('connects by ACL: none is refused, RO asks no RW, RW gets all', async () => {
     await fixture.create({ acl: ['A::OWNER@:', 'A::bob@:r', 'A:G:GROUP@:rw'] });
     await expect(connect(ALICE, RO)).rejects.toMatchObject({ der: 'NO_PERM' });
