@@ -180,7 +180,9 @@ export class SystemFolder {
     const engineCount = servers.reduce((sum, server) => sum + server.engines.length, 0);
     this.checkStorageOf(engineCount);
     const isOnDisks = hasDisks(this.dir);
-    const sizes = isOnDisks ? SIZES_DEFAULT : planSizes(this.dir, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
+    // The storage may be a mount point or a link.
+    const holder = existsSync(join(this.dir, 'storage')) ? join(this.dir, 'storage') : this.dir;
+    const sizes = isOnDisks ? SIZES_DEFAULT : planSizes(holder, engineCount, this.exists ? this.readSizes() : undefined, poolBytes);
     const { address } = LOOPBACK;
     const hosts = servers.length === 1 ? [address] : servers.map((server) => `${address}:${server.port}`);
     const [{ port } = { port: 0 }] = servers;
