@@ -7,6 +7,8 @@ import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
 import { assemble, type DiskOptions } from '../src/disks/assembly.js';
+import { DiskChanges } from '../src/disks/changes.js';
+import type { DiskServers } from '../src/disks/disk_servers.js';
 import { DiskSet } from '../src/disks/disk_set.js';
 import { decodeLabel, encodeLabel, labelPath, type Membership } from '../src/disks/label.js';
 import { diskTierBytes, firstTierBytes } from '../src/disks/layout.js';
@@ -187,6 +189,17 @@ describe('a set of disks', () => {
   it('does not count on a disk that is catching up', () => {
     const pool = { ...({} as PoolInfo), fillingRanks: [1] };
     expect([0, 1].map((rank) => isServing({ id: '', state: 'active', rank }, pool))).toEqual([true, false]);
+  });
+
+  it('names a new disk that fails while it is filled, and the remedy', async () => {
+    const set = await create('a b c');
+    set.membership.members[2] = { ...set.member(2), state: 'filling', rank: 2 };
+    const ranks = { fill: () => Promise.reject(new Error('rank 2 is Excluded')), [Symbol.dispose]: () => undefined };
+    const ignore = (): void => undefined;
+    const changes = new DiskChanges({ set, connect: async () => ranks } as unknown as DiskServers, ignore, ignore);
+    await expect(changes.fill(2)).rejects.toThrow(/^rank 2 is Excluded$/);
+    set.detach(2, 'it is read-only');
+    await expect(changes.fill(2)).rejects.toThrow(/\/c has failed: it is read-only.* disk replace \S+\/c /);
   });
 
   it('reports a missing disk of a stopped mirror, with the command that resumes it', async () => {

@@ -13,7 +13,7 @@ import { lockDisk, type DiskSet } from './disk_set.js';
 import { DISKS_MAX, ENGINE_NAME, REPLACED_NAME } from './label.js';
 import { REPLICAS_MAX, hasDiverged, hasQuorum, isMirror, isUnfinished, resumedFrom } from './membership.js';
 import { absentMount, checkDistinct, isSame, sharingDevices, spaceOf } from './paths.js';
-import { probe } from './probe.js';
+import { probe, writeProblem } from './probe.js';
 import type { DiskPool } from './ranks.js';
 import { isServing } from './report.js';
 
@@ -80,9 +80,24 @@ export class DiskChanges {
   }
 
   async fill(slot: number): Promise<void> {
-    const { set, servers } = this;
+    const { set } = this;
     const path = set.name(slot);
     if (set.member(slot).state === 'active') return this.tell(`${path} is already a disk of this system`);
+    try {
+      await this.putInService(slot);
+    } catch (cause) {
+      // The pool may notice a failure of the disk first, and knows only its rank.
+      const problem = set.problems.get(slot) ?? (await writeProblem(path));
+      if (problem === undefined) throw cause;
+      throw new Error(`the new disk ${path} has failed: ${problem}. Mount another one, and run: ${replaceCommand(set.dir, path)}`, {
+        cause,
+      });
+    }
+  }
+
+  private async putInService(slot: number): Promise<void> {
+    const { set, servers } = this;
+    const path = set.name(slot);
     if (set.member(slot).state === 'new') await servers.inTurn(() => this.format(slot));
     const { id, rank } = set.member(slot);
     assert(rank !== undefined, 'a disk that is being filled has a rank');
@@ -98,7 +113,7 @@ export class DiskChanges {
   /** The quorum of a mirror includes both disks, so neither can leave by a vote. */
   private splitMirror(leaving: number): Promise<void> {
     const { set, servers } = this;
-    this.tell(`restarting without ${set.name(leaving)}; requests wait or fail meanwhile`);
+    this.tell(`restarting without ${set.name(leaving)}; clients wait meanwhile`);
     return servers.inTurn(async () => {
       await servers.stop(set.slots);
       set.detach(leaving, 'it is being replaced');
