@@ -7,7 +7,8 @@ import { problemOf } from '../clients/probes.js';
 import type { SystemFolder } from '../folder.js';
 import type { LocalGateway } from '../s3.js';
 import { storageReport } from '../storage/storage_report.js';
-import { fullDiskCommand, queryPool } from './status.js';
+import { queryPool } from '../storage/storage_status.js';
+import { fullDiskCommand } from './status.js';
 
 /** The page drops a report that is 8 s late. */
 const TIMEOUT_MS = 6000;

@@ -10,7 +10,7 @@ import { FolderLock } from '../folder_lock.js';
 import { POOL_LABEL } from '../local_system.js';
 import type { ServiceStatus } from './service.js';
 
-const TIMEOUTS_MS = { status: 10_000, check: 20_000, stop: 300_000 };
+const TIMEOUTS_MS = { status: 10_000, check: 28_000, stop: 300_000 };
 
 export interface DirFlags {
   readonly dir: string;

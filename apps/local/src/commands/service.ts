@@ -8,6 +8,7 @@ import { Supervisor, type Restartable } from '../clients/supervisor.js';
 import type { LockHandler } from '../folder_lock.js';
 import { CONTAINER_LABEL, type LocalSystem } from '../local_system.js';
 import { LocalMount } from '../mount.js';
+import { storageStatus, type StorageStatus } from '../storage/storage_status.js';
 import type { MountFlags } from './options.js';
 
 const EXIT_INTERRUPTED = 130;
@@ -21,6 +22,8 @@ export interface ServiceStatus {
   readonly network_problem?: string | undefined;
   /** The pid is null for one that is down. `check` adds why one that runs does not serve. */
   readonly processes: readonly { readonly name: string; readonly pid: number | null; readonly problem?: string | undefined }[];
+  /** For `check`. A command that touched a hung disk itself could not exit. */
+  readonly storage?: StorageStatus | undefined;
 }
 
 export function printStep(step: string): void {
@@ -49,7 +52,15 @@ export class Service {
       this.controller.abort();
       await this.running?.catch(() => undefined);
     }
-    const problems = request === 'check' && this.state === 'running' ? await this.check() : undefined;
+    const before = this.state;
+    const [isCheck, wasRunning] = [request === 'check', before === 'running'];
+    const [problems, storage] = await Promise.all([
+      isCheck && wasRunning ? this.check() : undefined,
+      // Without it, the command tests the storage itself, and reports the error.
+      isCheck && this.system ? storageStatus(this.system.folder, wasRunning).catch(() => undefined) : undefined,
+    ]);
+    // A start that has ended meanwhile was not tested.
+    const state = wasRunning ? this.state : before;
     const all = [...(this.system?.processes() ?? []), ...this.parts.map((part) => part.process)];
     const processes = [
       ...all.map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null, problem: problems?.get(name) })),
@@ -57,7 +68,7 @@ export class Service {
     ];
     const { address: network, problem: network_problem } = this.system?.relay ?? {};
     const addresses = { ...(network !== undefined && { network }), ...this.addresses };
-    return JSON.stringify({ state: this.state, pid: process.pid, addresses, network_problem, processes } satisfies ServiceStatus);
+    return JSON.stringify({ state, pid: process.pid, addresses, network_problem, processes, storage } satisfies ServiceStatus);
   };
 
   /** By process name. The probes run here because a mount and a pool may admit only this account. */

@@ -1,14 +1,12 @@
 import { join } from 'node:path';
 
-import { ControlClient, formatBytes, loadControlConfig, poolQuery, type PoolInfo } from '@daos/control';
-import { errorMessage } from '@daos/gurt';
+import { formatBytes } from '@daos/control';
 import { shellWord } from '@daos/gurt/internal';
 
-import { PROBE_TIMEOUT_MS } from '../clients/probes.js';
 import { hasDisks } from '../disks/record.js';
 import type { SystemFolder } from '../folder.js';
 import { POOL_LABEL } from '../storage/defaults.js';
-import { storageReport, type StorageReport } from '../storage/storage_report.js';
+import { storageStatus, type PoolStatus, type StorageStatus } from '../storage/storage_status.js';
 import { ask, existingFolder, type DirFlags } from './manage.js';
 import type { ServiceStatus } from './service.js';
 
@@ -16,17 +14,11 @@ import type { ServiceStatus } from './service.js';
 const EXIT_NOT_RUNNING = 3;
 const NAME_COLUMNS = 15;
 
-type PoolStatus =
-  | { readonly total_bytes: number; readonly free_bytes: number; readonly unavailable_containers?: readonly string[] }
-  | { readonly error: string };
-
-/** The output of `--json`. After `connect`, it has no pool and no disks. */
-interface Status extends Partial<ServiceStatus>, Partial<StorageReport> {
+/** The output of `--json`. */
+export interface Status extends Partial<Omit<ServiceStatus, 'storage'>>, StorageStatus {
   readonly directory: string;
   /** Clients are served, perhaps with less redundancy. */
   readonly serves: boolean;
-  readonly pool: PoolStatus | undefined;
-  readonly problems: NonNullable<PoolInfo['health']>['problems'];
 }
 
 /** `daos_local status`. */
@@ -43,52 +35,33 @@ export async function runStatus({ dir, json }: DirFlags & { readonly json?: bool
 }
 
 async function examine(folder: SystemFolder): Promise<Status> {
-  const isRunning = (await ask(folder, 'status'))?.state === 'running';
-  const [service, queried] = await Promise.all([ask(folder, 'check'), isRunning && folder.exists ? queryPool(folder) : undefined]);
-  const info = typeof queried === 'string' ? undefined : queried;
-  const pool = typeof queried === 'string' ? { error: queried } : info && poolStatus(info);
-  const storage = folder.exists ? await storageReport(folder, info) : undefined;
+  const { storage: tested, ...service }: Partial<ServiceStatus> = (await ask(folder, 'check')) ?? {};
+  const isRunning = service.state === 'running';
+  const storage = tested ?? (await storageStatus(folder, isRunning));
+  const { pool, disks } = storage;
   const serves =
     isRunning &&
-    service?.state === 'running' &&
     service.network_problem === undefined &&
-    service.processes.every((each) => works(each) || each.name.startsWith('daos_server')) &&
+    (service.processes ?? []).every((each) => works(each) || each.name.startsWith('daos_server')) &&
     !(pool && ('error' in pool || pool.unavailable_containers)) &&
-    !storage?.disks.some(({ state }) => state === 'full');
-  return { directory: folder.dir, state: 'stopped', serves, ...service, pool, problems: info?.health?.problems ?? [], ...storage };
+    !disks?.some(({ state }) => state === 'full');
+  return { directory: folder.dir, state: 'stopped', serves, ...service, ...storage };
 }
 
 function works({ pid, problem }: ServiceStatus['processes'][number]): boolean {
   return pid !== null && problem === undefined;
 }
 
-/** Or why that has failed. */
-export async function queryPool(folder: SystemFolder, timeoutMs: number = PROBE_TIMEOUT_MS): Promise<PoolInfo | string> {
-  try {
-    using client = new ControlClient(await loadControlConfig(folder.controlConfig));
-    const parts = ['space', 'rebuild', 'disabled_engines', 'dead_engines'] as const;
-    return await poolQuery(client, POOL_LABEL, parts, { timeoutMs, health: true });
-  } catch (error) {
-    return errorMessage(error);
-  }
-}
-
-function poolStatus({ tiers, health }: PoolInfo): PoolStatus {
-  const data = tiers?.at(-1);
-  if (!data) return { error: 'it reports no space' };
-  const space = { total_bytes: Number(data.totalBytes), free_bytes: Number(data.freeBytes) };
-  const unavailable = (health?.containers ?? []).filter(({ failures }) => failures < 0).map(({ name }) => name);
-  return unavailable.length > 0 ? { ...space, unavailable_containers: unavailable } : space;
-}
-
 /** The first fault in the order in which they depend on each other. */
-function nextCommand(folder: SystemFolder, { pid, disks, next, problems, processes, pool, network_problem }: Status): string | null {
+export function nextCommand(folder: SystemFolder, { pid, disks, next, problems, processes, pool, network_problem }: Status): string | null {
   const full = disks?.find(({ state }) => state === 'full');
   if (full) return fullDiskCommand(full.path);
   // Without a reply from the pool, the report of the disks takes the system for stopped.
   if (next && (pid === undefined || (pool && !('error' in pool)))) return next;
   if (pid === undefined)
     return `daos_local ${folder.exists ? 'start' : 'connect FILE'} --dir ${shellWord(folder.dir)}  # with its usual options`;
+  if (problems.some(({ text }) => text.endsWith('DER_NOSPACE')))
+    return `daos_local resize SIZE --dir ${shellWord(folder.dir)}  # or delete data`;
   // The pool's advice is meant for clusters: here, servers have no units, and disks have their own commands.
   const advice = hasDisks(folder.dir) ? undefined : problems.find(({ command }) => /^(dmg|daos) /.test(command));
   if (advice) return advice.command.replace(/^dmg /, () => `dmg -o ${shellWord(folder.controlConfig)} `);
@@ -100,7 +73,7 @@ function nextCommand(folder: SystemFolder, { pid, disks, next, problems, process
 }
 
 export function fullDiskCommand(path: string): string {
-  return `df -h ${shellWord(path)}  # then free up space there, or enlarge the disk`;
+  return `df -h --output=avail,iavail ${shellWord(path)}  # then free up space or inodes there, or enlarge the disk`;
 }
 
 type Row = readonly [name: string, value: string];

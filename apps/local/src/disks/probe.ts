@@ -3,6 +3,7 @@ import { access, open, readFile, readdir, stat } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { isDaosError, isNoRoom, pause } from '@daos/common';
+import { lackOfRoom } from '@daos/common/internal';
 import { errorMessage } from '@daos/gurt';
 
 import { ENGINE_NAME, LABEL_NAME, REPLACED_NAME, decodeLabel, labelPath, type Label, type Member } from './label.js';
@@ -15,7 +16,8 @@ const OWN_NAMES = [LABEL_NAME, ENGINE_NAME, REPLACED_NAME];
 /** A hung disk must not occupy one thread of the pool after another. */
 const inspections = new Map<string, Promise<Probe>>();
 const writes = new Map<string, Promise<string | undefined>>();
-const SILENT = 'it does not respond';
+const allocations = new Map<string, Promise<string | undefined>>();
+export const SILENT = 'it does not respond';
 
 /** What a directory holds. */
 export interface Probe {
@@ -37,6 +39,11 @@ export function probe(path: string, timeoutMs = RESPONSE_MS_MAX): Promise<Probe>
 /** Why a disk stores nothing. A probe misses that, because the page cache outlives the device. */
 export function writeProblem(path: string, timeoutMs = RESPONSE_MS_MAX): Promise<string | undefined> {
   return within(timeoutMs, shared(writes, path, touch), SILENT);
+}
+
+/** Why a disk takes no new file: it is full, or `SILENT`. */
+export function roomProblem(path: string, timeoutMs: number): Promise<string | undefined> {
+  return within(timeoutMs, shared(allocations, path, lackOfRoom), SILENT);
 }
 
 export function within<T>(timeoutMs: number, work: Promise<T>, otherwise: T): Promise<T> {

@@ -10,7 +10,7 @@ import { probe, problemOf, writeProblem, type Probe } from './probe.js';
 import { Ranks, type DiskPool } from './ranks.js';
 import { nameOf, readRecord, type DiskRecord } from './record.js';
 
-const PROBE_TIMEOUT_MS = 5_000;
+export const PROBE_TIMEOUT_MS = 5_000;
 
 export interface DiskStatus {
   readonly path: string;
