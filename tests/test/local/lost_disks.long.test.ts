@@ -16,7 +16,9 @@ import { releaseBelow } from '../../src/thrash/system/host.js';
 /** Stored in the index; within one chunk; across chunks and stripes. */
 const SIZES = [1, 3000, 70_000, 300_000, 2_500_000];
 const PAUSE_MS = 500;
-const TIMEOUT_MS = 1_800_000;
+/** For each disk. A slow host replaces them more often, and so has no more to compare. */
+const NAMES_MAX = 40;
+const TIMEOUT_MS = 900_000;
 
 interface Store {
   write(name: string, data: Buffer): Promise<void>;
@@ -27,6 +29,8 @@ interface Store {
 class Writer {
   /** The number of each file's last write. */
   readonly files = new Map<string, number>();
+  /** Files with an earlier prefix are not written again. */
+  prefix = 'first';
   private count = 0;
   private isStopped = false;
   private readonly running: Promise<void>;
@@ -56,7 +60,7 @@ class Writer {
 
   private async run(): Promise<void> {
     for (; !this.isStopped; this.count++) {
-      const name = `file${this.count % 4 === 3 ? this.count >> 1 : this.count}`;
+      const name = `${this.prefix}.${(this.count % 4 === 3 ? this.count - 2 : this.count) % NAMES_MAX}`;
       await this.store.write(name, bytesOf(this.count));
       this.files.set(name, this.count);
       await sleep(PAUSE_MS);
@@ -73,51 +77,70 @@ function bytesOf(write: number): Buffer {
 let dir: string;
 let service: LocalService;
 
-beforeEach(() => {
-  dir = mkdtempSync(join(tmpdir(), 'daos-lost-disks-'));
-  service = new LocalService(join(dir, 'system'));
-});
-afterEach(async () => {
-  await service.kill();
-  releaseBelow(dir);
-  rmSync(dir, { recursive: true });
-});
-
-async function succeed(app: string, program: string, line: string): Promise<void> {
+async function succeed(app: string, program: string, line: string): Promise<string> {
   const env = { DAOS_LOCAL_DIR: service.dir, DAOS_AGENT_DRPC_DIR: join(service.dir, 'run') };
   const { code, stdout, stderr } = await runCommand(app, program, line.split(' '), { env, timeoutMs: TIMEOUT_MS });
   if (code !== 0) throw new Error(`${program} ${line} exited with ${code}:\n${stdout}${stderr}`);
+  return stdout;
 }
 
 const itWithDrives = HAS_LOOP_DEVICES ? itWith('mkfs.ext4') : it.skip;
 
 describe.each([
-  ['replicas', 3, []],
-  ['parity', 4, ['--erasure-code']],
-])('with %s on %i disks', (_, count, options) => {
+  ['replicas', 3, [], /RP_2G/],
+  ['parity', 4, ['--erasure-code'], /EC_2P1G/],
+])('with %s on %i disks', (_, count, options, fileClass) => {
+  const slots = Array.from({ length: count }, (_none, slot) => slot);
+  const pathOf = (slot: number): string => join(dir, `disk${slot}`);
+  const start = (order: readonly number[], ...more: string[]): Promise<void> =>
+    service.start([...order.map((slot) => `--disk=${pathOf(slot)}`), '--s3=0', `--mount=${join(dir, 'mount')}`, ...more]);
+  let drives: Drive[];
+  /** Of S3, and of the mount. */
+  let writers: Writer[] = [];
+  const advance = (): Promise<unknown> => Promise.all(writers.map((writer) => writer.advance()));
+
+  beforeAll(() => {
+    dir = mkdtempSync(join(tmpdir(), 'daos-lost-disks-'));
+    service = new LocalService(join(dir, 'system'));
+  });
+  afterAll(async () => {
+    await service.kill();
+    await Promise.allSettled(writers.map((writer) => writer.stop()));
+    releaseBelow(dir);
+    rmSync(dir, { recursive: true });
+  });
+
   itWithDrives(
-    'each is lost and replaced during writes, and every byte stays',
+    'objects and files get that redundancy',
     async () => {
-      const paths = Array.from({ length: count }, (_none, i) => join(dir, `disk${i}`));
-      const drives = paths.map((path) => new Drive(`${path}.first`).mount(path));
-      const mount = join(dir, 'mount');
-      const clients = ['--s3=0', `--mount=${mount}`];
-      mkdirSync(mount);
-      await service.start([...paths.map((path) => `--disk=${path}`), ...options, '--size=2GB', ...clients]);
+      drives = slots.map((slot) => new Drive(`${pathOf(slot)}.first`).mount(pathOf(slot)));
+      mkdirSync(join(dir, 'mount'));
+      await start(slots, ...options, '--size=2GB');
       const { key } = service;
       expect(await service.s3().outcome('PUT /bucket')).toBe('200');
-      const ofS3 = new Writer({
-        write: async (name, body) => expect(await service.s3(key).outcome(`PUT /bucket/${name}`, { body })).toBe('200'),
-        read: async (name) => (await service.s3(key).send(`GET /bucket/${name}`)).body,
-      });
-      const ofMount = new Writer({
-        write: (name, data) => writeFile(join(mount, name), data),
-        read: (name) => readFile(join(mount, name)),
-      });
-      const advance = (): Promise<unknown> => Promise.all([ofS3.advance(), ofMount.advance()]);
+      writers = [
+        new Writer({
+          write: async (name, body) => expect(await service.s3(key).outcome(`PUT /bucket/${name}`, { body })).toBe('200'),
+          read: async (name) => (await service.s3(key).send(`GET /bucket/${name}`)).body,
+        }),
+        new Writer({
+          write: (name, data) => writeFile(join(dir, 'mount', name), data),
+          read: (name) => readFile(join(dir, 'mount', name)),
+        }),
+      ];
+      await advance();
+      for (const label of ['bucket', 'home'])
+        expect(await succeed('daos', 'daos', `filesystem get-attr daos://tank/${label}/first.4`)).toMatch(fileClass);
+    },
+    TIMEOUT_MS,
+  );
 
-      for (const [i, drive] of drives.entries()) {
-        const path = paths[i]!;
+  for (const slot of slots) {
+    itWithDrives(
+      `disk ${slot} is lost and replaced, and no write fails`,
+      async () => {
+        const [path, drive] = [pathOf(slot), drives[slot]!];
+        for (const writer of writers) writer.prefix = `disk${slot}`;
         await advance();
         drive.device.unplug();
         await advance();
@@ -129,17 +152,23 @@ describe.each([
           code: 0,
           failures_tolerated: 1,
           next: null,
-          disks: paths.map(() => ({ state: 'ok' })),
+          disks: slots.map(() => ({ state: 'ok' })),
         });
-      }
-      await Promise.all([ofS3.stop(), ofMount.stop()]);
+      },
+      TIMEOUT_MS,
+    );
+  }
 
-      // No cache outlives this, and the new disks alone have to suffice.
+  itWithDrives(
+    'the new disks alone have every byte',
+    async () => {
+      await Promise.all(writers.map((writer) => writer.stop()));
+      // No cache outlives this.
       await service.stop();
       service = new LocalService(join(dir, 'elsewhere'));
-      await service.start([...paths.map((path) => `--disk=${path}`).reverse(), ...clients]);
-      expect([await ofS3.wrongFiles(), await ofMount.wrongFiles()]).toEqual([[], []]);
-      expect((await readdir(mount)).sort()).toEqual([...ofMount.files.keys()].sort());
+      await start(slots.toReversed());
+      expect(await Promise.all(writers.map((writer) => writer.wrongFiles()))).toEqual([[], []]);
+      expect((await readdir(join(dir, 'mount'))).sort()).toEqual([...writers[1]!.files.keys()].sort());
       for (const label of ['home', 'bucket', 's3_keys']) await succeed('daos', 'daos', `container check tank ${label}`);
     },
     TIMEOUT_MS,
