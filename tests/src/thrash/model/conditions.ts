@@ -12,6 +12,8 @@ const UNAVAILABLE =
   /DER_(?!INVAL|NO_PERM|EXIST|PROTO|MISC)|\bE(IO|TIMEDOUT|HOSTUNREACH|AGAIN|BUSY|STALE)\b|error -116|status 503|daos_local is not serving/;
 /** Any error of a command or a log. A call on a file has to say that storage is unavailable, and not blame its caller. */
 export const SERVER_FAULT = new RegExp(`^(?!${FILE_CALL.source})|${UNAVAILABLE.source}`);
+/** A program cannot start without the agent, and says so. */
+export const AGENT_FAULT = new RegExp(`${SERVER_FAULT.source}|no daos_agent is listening`);
 /** A buffered change reports its error later, and a client takes a moment to notice that a fault has ended. */
 const AFTERMATH_MS = 5000;
 export const CRASH = /SIG(SEGV|ABRT|BUS|ILL|FPE|TRAP)/;

@@ -1,4 +1,4 @@
-import { SERVER_FAULT } from '../../model/conditions.js';
+import { AGENT_FAULT, SERVER_FAULT } from '../../model/conditions.js';
 import type { Bay } from '../../system/disk_host.js';
 import type { World } from '../../world.js';
 import type { Operation, Role } from '../operation.js';
@@ -28,6 +28,7 @@ export function diskOperation(name: string, role: Role, work: (world: World, ste
 export async function shutDown(world: World, step: Step): Promise<void> {
   const how = step.pick(['stop', 'kill'] as const);
   world.log(`${how} daos_local`);
+  world.conditions.begin(AGENT_FAULT);
   await world.host.service[how]();
 }
 

@@ -3,7 +3,7 @@ import { readdirSync } from 'node:fs';
 import { errorMessage } from '@daos/gurt';
 
 import { checkLossReported } from '../../checks/status.js';
-import { UNREADABLE_MAPPING } from '../../model/conditions.js';
+import { AGENT_FAULT, UNREADABLE_MAPPING } from '../../model/conditions.js';
 import { Violation } from '../../model/violation.js';
 import type { Bay } from '../../system/disk_host.js';
 import type { World } from '../../world.js';
@@ -34,6 +34,12 @@ async function serveWithout(world: World, step: Step, bay: Bay): Promise<void> {
   await step.linger();
 }
 
+/** When one of two disks fails, `daos_local` exits with its agent. */
+function expectFailingDisk({ conditions, host }: World): void {
+  conditions.begin(UNREADABLE_MAPPING);
+  if (host.isMirror) conditions.begin(AGENT_FAULT);
+}
+
 function mountAgain(world: World, { path, drive }: Bay): void {
   const found = readdirSync(path);
   if (found.length > 0) world.report(new Violation('refusal', `the bare mount point ${path} has got ${found.join(', ')}`));
@@ -44,7 +50,7 @@ function mountAgain(world: World, { path, drive }: Bay): void {
 /** All I/O fails for good, and the disk is replaced. */
 const diskDies = diskOperation('diskDies', 'fault', async (world, step, bay) => {
   const { host, servers } = world;
-  world.conditions.begin(UNREADABLE_MAPPING);
+  expectFailingDisk(world);
   bay.drive.device.unplug();
   await checkLossReported(world, bay);
   await serveWithout(world, step, bay);
@@ -62,7 +68,7 @@ const diskDropsOut = diskOperation('diskDropsOut', 'fault', async (world, step, 
   const { host, servers } = world;
   const failing = bay.drive;
   const writers = host.service.processes().filter(({ name }) => name !== 'daos_s3');
-  world.conditions.begin(UNREADABLE_MAPPING);
+  expectFailingDisk(world);
   servers.frozen(() => {
     bay.drive = servers.disks.newDrive(failing);
     failing.device.unplug();

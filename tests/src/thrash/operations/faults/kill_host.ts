@@ -1,4 +1,4 @@
-import { SERVER_FAULT } from '../../model/conditions.js';
+import { AGENT_FAULT, SERVER_FAULT } from '../../model/conditions.js';
 import type { Operation } from '../operation.js';
 
 /** Kills one or two servers with their engines; with disks, all of `daos_local`. */
@@ -6,8 +6,8 @@ export const killHost: Operation = {
   name: 'killHost',
   role: 'fault',
   async run(world, step) {
-    const { hasServerPerRank, ranks } = world.configuration;
-    world.conditions.begin(SERVER_FAULT);
+    const { hasDisks, hasServerPerRank, ranks } = world.configuration;
+    world.conditions.begin(hasDisks ? AGENT_FAULT : SERVER_FAULT);
     for (let count = step.pick([1, 2]); count > 0; count--) {
       const server = step.random.below(hasServerPerRank ? ranks : 1);
       world.log(`SIGKILL for host ${server}`);

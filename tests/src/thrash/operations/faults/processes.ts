@@ -1,4 +1,4 @@
-import { SERVER_FAULT } from '../../model/conditions.js';
+import { AGENT_FAULT, SERVER_FAULT } from '../../model/conditions.js';
 import { sendSignal } from '../../system/programs.js';
 import type { World } from '../../world.js';
 import type { Operation } from '../operation.js';
@@ -9,9 +9,6 @@ interface Victim {
   readonly pid: number | undefined;
   readonly explains: RegExp;
 }
-
-/** A program cannot start without the agent, and says so. */
-const AGENT_FAULT = new RegExp(`${SERVER_FAULT.source}|no daos_agent is listening`);
 
 function daemons({ servers }: World): Victim[] {
   return servers.deployment.daemons().map(({ name, pid }) => ({ name, pid, explains: name === 'daos_agent' ? AGENT_FAULT : SERVER_FAULT }));
