@@ -104,9 +104,9 @@ export class Keyspace {
     if (fs.writable) fs.orphans.start();
   }
 
-  /** The container stays the caller's. Throws what `dfsMount` throws. */
-  static async mount(container: Container): Promise<Keyspace> {
-    return new Keyspace(await dfsMount(container));
+  /** The container stays the caller's. A snapshot is read-only. Throws what `dfsMount` throws. */
+  static async mount(container: Container, options: { readonly snapshot?: Epoch } = {}): Promise<Keyspace> {
+    return new Keyspace(await dfsMount(container, options));
   }
 
   /** As the container was opened. */

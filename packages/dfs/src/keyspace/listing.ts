@@ -261,7 +261,8 @@ export class ListingPage {
   private async infosOf(children: readonly Child[]): Promise<KeyInfo[]> {
     const { fs } = this;
     const files = children.filter(({ entry }) => kindOf(entry) === 'file');
-    const states = await fs.container.leaseSession().statesOf(files.map(({ entry }) => entry.inode.oid));
+    // Targets report the present state of an object, which is not that of a snapshot.
+    const states = fs.isSnapshot ? [] : await fs.container.leaseSession().statesOf(files.map(({ entry }) => entry.inode.oid));
     const doubted: [number, Child][] = [];
     let file = 0;
     const infos = children.map((child, i): KeyInfo | undefined => {

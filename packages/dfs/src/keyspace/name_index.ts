@@ -42,7 +42,8 @@ class Sorted {
   readonly pending = new Map<ByteString, boolean>();
   names: readonly ByteString[] = [];
 
-  constructor(readonly lease: ObjectLease) {}
+  /** A snapshot needs no lease. */
+  constructor(readonly lease: ObjectLease | undefined) {}
 
   /** Listings in progress keep the array that they have. */
   merged(): readonly ByteString[] {
@@ -119,6 +120,7 @@ export class NameIndex {
   }
 
   private async isLeased({ lease, verifiedAt }: Sorted): Promise<boolean> {
+    if (!lease) return false;
     const leases = this.fs.container.leaseSession();
     if (lease.heldSince < verifiedAt && !leases.holds(lease, LeaseLevel.SHARED)) await leases.renew(lease, LeaseLevel.SHARED);
     return lease.heldSince < verifiedAt && leases.holds(lease, LeaseLevel.SHARED);
@@ -126,9 +128,9 @@ export class NameIndex {
 
   private async verify(directory: DaosObject, sorted: Sorted): Promise<void> {
     const leases = this.fs.container.leaseSession();
-    if (leases.mayGet(sorted.lease, LeaseLevel.SHARED)) await leases.acquire([sorted.lease], LeaseLevel.SHARED);
+    if (sorted.lease && leases.mayGet(sorted.lease, LeaseLevel.SHARED)) await leases.acquire([sorted.lease], LeaseLevel.SHARED);
     const at = leases.tick();
-    const epoch = await directory.queryMaxEpoch(undefined);
+    const epoch = this.fs.snapshot?.epoch ?? (await directory.queryMaxEpoch(undefined));
     // A read that is in progress may have started before the last change. The one after it has not.
     if (sorted.epoch !== epoch) await sorted.reading;
     if (sorted.epoch !== epoch) await (sorted.reading ??= this.read(directory, sorted, epoch).finally(() => (sorted.reading = undefined)));
@@ -146,7 +148,9 @@ export class NameIndex {
   private sortedOf({ oid }: DaosObject): Sorted {
     let sorted = this.cache.get(objectIdToKey(oid));
     if (sorted) return sorted;
-    sorted = new Sorted(this.fs.container.leaseSession().lease(oid, undefined, { recalled: () => undefined }));
+    sorted = new Sorted(
+      this.fs.isSnapshot ? undefined : this.fs.container.leaseSession().lease(oid, undefined, { recalled: () => undefined }),
+    );
     this.cache.set(objectIdToKey(oid), sorted);
     this.evictAllBut(sorted);
     return sorted;
@@ -159,7 +163,7 @@ export class NameIndex {
       const oldest = this.cache.peek(id);
       if (!oldest || oldest === kept || (total <= NAMES_CACHED_MAX && this.cache.size <= DIRECTORIES_CACHED_MAX)) break;
       total -= oldest.names.length;
-      this.fs.container.leaseSession().forget(oldest.lease);
+      if (oldest.lease) this.fs.container.leaseSession().forget(oldest.lease);
       this.cache.delete(id);
     }
   }

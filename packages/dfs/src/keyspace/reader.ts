@@ -27,7 +27,8 @@ export class VersionReader {
   async read(into: Buffer, offset: number): Promise<void> {
     if (performance.now() - this.checkedMs > ADVANCE_AFTER_MS) await (this.advancing ??= this.advance());
     const range = { idx: BigInt(offset), nr: BigInt(into.length) };
-    const reading = this.fs.read((tx) => this.array.read(range, into, { tx }), this.at);
+    // A transaction at an old epoch is refused, even if that is the epoch of a snapshot.
+    const reading = this.fs.read((tx) => this.array.read(range, into, { tx }), this.fs.isSnapshot ? undefined : this.at);
     if ((await unlessDer('EP_OLD', reading))?.bytesRead === into.length) return;
     throw new DfsError('ESTALE', 'read', this.info.key, 'the file was modified or removed while it was being read');
   }
