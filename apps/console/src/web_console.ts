@@ -2,34 +2,18 @@ import { once } from 'node:events';
 import { createServer, type IncomingMessage, type RequestListener, type Server } from 'node:http';
 import { createServer as createTlsServer } from 'node:https';
 import type { AddressInfo, Socket } from 'node:net';
-import { extname } from 'node:path';
 
 import type { ControlClient } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
 import { hasToken, isAllowedHost } from './access.js';
 import { Monitor, type HostQuery } from './monitor.js';
+import { PAGE_HEADERS, pageFile } from './page_files.js';
 import { loadSettings, type ConsoleOptions, type Settings } from './settings.js';
 
 const CONNECTIONS_MAX = 256;
 /** A request has no body. */
 const LIMITS = { requestTimeout: 10_000, headersTimeout: 10_000 };
-const CONTENT_TYPES: Readonly<Record<string, string>> = {
-  '.html': 'text/html',
-  '.js': 'text/javascript',
-  '.css': 'text/css',
-  '.svg': 'image/svg+xml',
-};
-const HEADERS = {
-  // Trusted Types make the browser refuse any string that a script assigns as markup.
-  'Content-Security-Policy':
-    "default-src 'none'; script-src 'self'; style-src 'self'; img-src 'self'; connect-src 'self'; " +
-    "base-uri 'none'; form-action 'none'; frame-ancestors 'none'; require-trusted-types-for 'script'",
-  'Cache-Control': 'no-store',
-  'Cross-Origin-Resource-Policy': 'same-origin',
-  'Referrer-Policy': 'no-referrer',
-  'X-Content-Type-Options': 'nosniff',
-};
 
 interface Reply {
   readonly status: number;
@@ -52,7 +36,7 @@ export class WebConsole {
       void this.reply(request)
         .catch((error: unknown): Reply => ({ status: 500, body: errorMessage(error) }))
         .then(({ status, body, type = 'text/plain', headers }) => {
-          response.writeHead(status, { ...HEADERS, ...headers, 'Content-Type': `${type}; charset=utf-8` }).end(body);
+          response.writeHead(status, { ...PAGE_HEADERS, 'content-type': `${type}; charset=utf-8`, ...headers }).end(body);
         });
     };
     const { tls } = settings;
@@ -103,7 +87,7 @@ export class WebConsole {
     }
     if (method !== 'GET' && method !== 'HEAD') return { status: 405, body: 'The console is read-only.', headers: { Allow: 'GET, HEAD' } };
     const [path = ''] = url.split('?', 1);
-    if (!path.startsWith('/api/')) return asset(path === '/' ? '/index.html' : path);
+    if (!path.startsWith('/api/')) return asset(path);
     if (!hasToken(this.settings, headers.authorization)) {
       return { status: 401, body: 'The token is missing or wrong.', headers: { 'WWW-Authenticate': 'Bearer' } };
     }
@@ -115,6 +99,6 @@ export class WebConsole {
 const NOT_FOUND: Reply = { status: 404, body: 'Not found.' };
 
 async function asset(path: string): Promise<Reply> {
-  const body = (await import('#assets')).ASSETS.get(path);
-  return body === undefined ? NOT_FOUND : { status: 200, body, type: CONTENT_TYPES[extname(path)] };
+  const file = pageFile((await import('#assets')).ASSETS, path);
+  return file ? { status: 200, ...file } : NOT_FOUND;
 }

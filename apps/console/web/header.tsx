@@ -1,10 +1,9 @@
-import { useLayoutEffect, useState, type ReactNode } from 'react';
+import type { ReactNode } from 'react';
 
 import { formatTime } from './format';
-import logo from './logo.svg';
+import { TopBar } from './top_bar';
 
 const SECTIONS = ['Performance', 'Pools', 'Ranks', 'Events'];
-const THEME_KEY = 'theme';
 
 interface HeaderProps {
   readonly system?: string | undefined;
@@ -14,10 +13,7 @@ interface HeaderProps {
 
 export function Header({ system, updatedMs, hasSections = false }: HeaderProps): ReactNode {
   return (
-    <header className="top">
-      <h1>
-        <img src={logo} alt="" width={22} height={22} /> DAOS <span className="muted">{system}</span>
-      </h1>
+    <TopBar subject={system}>
       {hasSections && (
         <nav aria-label="Sections">
           {SECTIONS.map((name) => (
@@ -28,22 +24,6 @@ export function Header({ system, updatedMs, hasSections = false }: HeaderProps):
         </nav>
       )}
       <span className="muted updated">{updatedMs !== undefined && `Updated ${formatTime(updatedMs)}`}</span>
-      <ThemeSelect />
-    </header>
-  );
-}
-
-function ThemeSelect(): ReactNode {
-  const [theme, setTheme] = useState(() => localStorage.getItem(THEME_KEY) ?? 'auto');
-  useLayoutEffect(() => {
-    document.documentElement.dataset['theme'] = theme;
-    localStorage.setItem(THEME_KEY, theme);
-  }, [theme]);
-  return (
-    <select aria-label="Theme" value={theme} onChange={({ target }) => setTheme(target.value)}>
-      <option value="auto">Auto</option>
-      <option value="light">Light</option>
-      <option value="dark">Dark</option>
-    </select>
+    </TopBar>
   );
 }
