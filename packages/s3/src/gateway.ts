@@ -22,6 +22,7 @@ import { DAY_MS } from './buckets/lifecycle.js';
 import { S3Error, notImplemented, toS3Error } from './errors.js';
 import { Expiring } from './expiring.js';
 import { Exchange } from './http/exchange.js';
+import { servePage, type WebOptions } from './http/web_origin.js';
 import { XML_DECLARATION, formatXml } from './http/xml.js';
 import { Observer, asciiJson, type MetricValues } from './observer.js';
 import type { Services } from './operations/call.js';
@@ -69,6 +70,8 @@ export interface GatewayOptions {
   readonly ignoresPublicAcls?: boolean | undefined;
   /** Origins whose pages may use the buckets that have no CORS rules. */
   readonly corsOrigins?: readonly string[] | undefined;
+  /** Also serves the web page, at an address of its own. */
+  readonly web?: WebOptions | undefined;
   /** The length of a day in lifecycle rules, for trying them out. */
   readonly lifecycleDayMs?: number | undefined;
 }
@@ -94,11 +97,12 @@ export class Gateway {
       () => false,
     ),
   );
+  private readonly server: Server;
+  private readonly webServer: Server | undefined;
   private activeRequests = 0;
   private isDraining = false;
 
   private constructor(
-    private readonly server: Server,
     private readonly keys: AccessKeys,
     options: GatewayOptions,
   ) {
@@ -111,23 +115,21 @@ export class Gateway {
     this.services = { buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls };
     this.observer = new Observer(options.accessLog);
     this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
-    server.on('request', (request: IncomingMessage, response: ServerResponse) => void this.serve(new Exchange(request, response, false)));
-    server.on('checkContinue', (request, response) => void this.serve(new Exchange(request, response, true)));
-    server.on('checkExpectation', (request, response) => void this.serve(new Exchange(request, response, false)));
-    server.on('clientError', refuseConnection);
+    this.server = newServer(options, (exchange) => void this.serve(exchange, undefined));
+    this.webServer = options.web && newServer(options, (exchange) => void this.serve(exchange, options.web));
   }
 
   static async start(options: GatewayOptions): Promise<Gateway> {
-    const { pool, host, port } = options;
-    const server = newServer(options);
-    const gateway = new Gateway(server, await AccessKeys.open(pool, { create: true }), options);
+    const { pool, web } = options;
+    const gateway = new Gateway(await AccessKeys.open(pool, { create: true }), options);
     try {
-      await once(server.listen(port, host), 'listening');
+      if (web && gateway.webServer) await listen(gateway.webServer, web);
+      await listen(gateway.server, options);
     } catch (error) {
+      gateway.webServer?.close();
       await gateway.close();
-      throw new Error(`cannot listen on ${host}:${port}: ${errorMessage(error)}`, { cause: error });
+      throw error;
     }
-    server.on('error', (error) => log.error(`accepting a connection: ${error.message}`));
     void gateway.services.buckets.sweep().then(() => gateway.services.expirer.visitAll());
     gateway.authenticator.recordAccounts().catch((error: unknown) => log.warn(`recording the accounts of keys: ${errorMessage(error)}`));
     return gateway;
@@ -135,6 +137,10 @@ export class Gateway {
 
   get port(): number {
     return (this.server.address() as AddressInfo).port;
+  }
+
+  get webPort(): number | undefined {
+    return (this.webServer?.address() as AddressInfo | undefined)?.port;
   }
 
   metrics(): Promise<string> {
@@ -151,9 +157,11 @@ export class Gateway {
     const isIdle = (): boolean => this.activeRequests === 0;
     this.isDraining = true;
     this.server.close();
+    this.webServer?.close();
     await pollUntil(isIdle, { everyMs: POLL_MS, timeoutMs: drainMs });
     if (!isIdle()) log.warn(`closing the connections of ${this.activeRequests} requests that are still in progress`);
     this.server.closeAllConnections();
+    this.webServer?.closeAllConnections();
     await pollUntil(isIdle, { everyMs: POLL_MS, timeoutMs: CLEANUP_MS });
   }
 
@@ -164,7 +172,8 @@ export class Gateway {
     await this.keys[Symbol.asyncDispose]();
   }
 
-  private async serve(exchange: Exchange): Promise<void> {
+  /** `web`: the request has arrived at the address of the page. */
+  private async serve(exchange: Exchange, web: WebOptions | undefined): Promise<void> {
     const { request, response } = exchange;
     if (this.isDraining) response.shouldKeepAlive = false;
     const probe = probeOf(request);
@@ -174,7 +183,7 @@ export class Gateway {
     try {
       // Only pipelining gets here.
       if (++this.activeRequests > CONNECTIONS_MAX) throw new S3Error('SlowDown', 'The gateway has too many requests.');
-      await this.dispatch(exchange, holdings);
+      if (!web || !(await servePage(exchange, web))) await this.dispatch(exchange, holdings, web !== undefined);
     } catch (error) {
       const refusal = toS3Error(error);
       if (refusal.status >= 500 && !(error instanceof S3Error)) this.logFailure(exchange, error);
@@ -190,15 +199,15 @@ export class Gateway {
     this.observer.record(exchange, exchange.client);
   }
 
-  private async dispatch(exchange: Exchange, holdings: Holdings): Promise<void> {
+  private async dispatch(exchange: Exchange, holdings: Holdings, isAtPage: boolean): Promise<void> {
     const { buckets, allowsAnonymous } = this.services;
-    exchange.parse(this.domains);
+    exchange.parse(isAtPage ? [] : this.domains);
     if (exchange.method === 'OPTIONS') {
       exchange.operation = 'Preflight';
       return this.cors.preflight(exchange);
     }
     const origin = exchange.header('origin');
-    if (origin !== undefined) await this.cors.addHeaders(exchange, origin);
+    if (origin !== undefined && !isAtPage) await this.cors.addHeaders(exchange, origin);
     const route = routeOf(exchange, this.services);
     exchange.operation = route.name;
     const admit = (holder: string): void => {
@@ -216,7 +225,8 @@ export class Gateway {
     dropUnknownParameters(exchange, route);
     const { keyId, identity, chain } = caller;
     if (keyId === undefined || !identity) {
-      if (!allowsAnonymous || form) throw new S3Error('AccessDenied', 'The request is not signed, and anonymous access is not allowed.');
+      if (!allowsAnonymous || form || isAtPage)
+        throw new S3Error('AccessDenied', 'The request is not signed, and anonymous access is not allowed.');
     } else {
       exchange.caller = { keyId, user: identity.user };
       const policy = await buckets.policy.get();
@@ -241,7 +251,14 @@ function probeOf({ method, url = '', headers }: IncomingMessage): string | undef
   return headers.authorization === undefined && (method === 'GET' || method === 'HEAD') ? MINIO_HEALTH.exec(url)?.[1] : undefined;
 }
 
-function newServer({ tls, idleTimeoutMs }: GatewayOptions): Server {
+async function listen(server: Server, { host, port }: Pick<GatewayOptions, 'host' | 'port'>): Promise<void> {
+  await once(server.listen(port, host), 'listening').catch((error: unknown) => {
+    throw new Error(`cannot listen on ${host}:${port}: ${errorMessage(error)}`, { cause: error });
+  });
+  server.on('error', (error) => log.error(`accepting a connection: ${error.message}`));
+}
+
+function newServer({ tls, idleTimeoutMs }: GatewayOptions, serve: (exchange: Exchange) => void): Server {
   const settings = {
     maxHeaderSize: HEADER_BYTES_MAX,
     headersTimeout: idleTimeoutMs,
@@ -263,6 +280,10 @@ function newServer({ tls, idleTimeoutMs }: GatewayOptions): Server {
   server.maxHeadersCount = 0;
   // Later than the timeout of the headers, which has an error to send.
   server.setTimeout(idleTimeoutMs * 1.5);
+  server.on('request', (request: IncomingMessage, response: ServerResponse) => serve(new Exchange(request, response, false)));
+  server.on('checkContinue', (request, response) => serve(new Exchange(request, response, true)));
+  server.on('checkExpectation', (request, response) => serve(new Exchange(request, response, false)));
+  server.on('clientError', refuseConnection);
   return server;
 }
 

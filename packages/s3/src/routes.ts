@@ -1,6 +1,8 @@
 // The supported operations. A request with any other method, subresource or feature header gets 501 before it has any effect.
 import type { Action } from './access/actions.js';
 import { notImplemented } from './errors.js';
+import * as ownKeys from './extensions/own_keys.js';
+import * as snapshots from './extensions/snapshots.js';
 import type { Exchange } from './http/exchange.js';
 import { checkDistinct } from './http/target.js';
 import { CONTENT_HEADERS } from './object_record.js';
@@ -37,12 +39,14 @@ function route(name: string, pattern: string, run: Route['run'], parameters: rea
   return { name, request, selectors, parameters, run };
 }
 
-/** An operation that takes an action of a bucket policy. */
-function as(action: Action, run: (call: BucketCall) => Promise<void>): Route['run'] {
+/** An operation that takes an action of a bucket policy, and perhaps others. */
+function as(action: Action, run: (call: BucketCall) => Promise<void>, others: readonly Action[] = []): Route['run'] {
   return (call) => {
     const { bucket, key, query } = call.exchange.target;
     const versionId = parseVersionId(query.get('versionId'));
-    return inBucket(call, bucket, (open) => authorized(open, [action, ...impliedActions(call.exchange, action)], key, run, versionId));
+    return inBucket(call, bucket, (open) =>
+      authorized(open, [action, ...others, ...impliedActions(call.exchange, action)], key, run, versionId),
+    );
   };
 }
 
@@ -59,7 +63,8 @@ function impliedActions(exchange: Exchange, action: Action): Action[] {
 const { absent, unset } = settings;
 const noObjectLock = absent('InvalidRequest', 'object lock');
 const LIST = ['prefix', 'delimiter', 'encoding-type'];
-const GET = ['versionId', 'partNumber', ...CONTENT_HEADERS.map((name) => OVERRIDE_PREFIX + name)];
+const OVERRIDES = CONTENT_HEADERS.map((name) => OVERRIDE_PREFIX + name);
+const GET = ['versionId', 'partNumber', ...OVERRIDES];
 
 /** Queries of features that cannot be enabled. */
 const UNCONFIGURED = [
@@ -84,8 +89,31 @@ const UNCONFIGURED = [
   ['GetBucketRequestPayment', 'requestPayment', 'GetBucketRequestPayment', unset('RequestPaymentConfiguration', { Payer: 'BucketOwner' })],
 ] as const;
 
+const readSnapshot = as('GetObject', snapshots.getSnapshotObject, ['GetObjectVersion']);
+
+/** What S3 lacks. A snapshot has earlier files, so a denial of versions applies to it too. */
+const EXTENSIONS: readonly Route[] = [
+  route('ListSnapshots', 'GET /bucket?daos-snapshots', as('ListBucket', snapshots.listSnapshots, ['ListBucketVersions']), ['prefix']),
+  route('ListSnapshotObjects', 'GET /bucket?daos-snapshot', as('ListBucket', snapshots.listSnapshotObjects, ['ListBucketVersions']), [
+    ...LIST,
+    'max-keys',
+    'marker',
+  ]),
+  route('GetSnapshotObject', 'GET /bucket/key?daos-snapshot', readSnapshot, OVERRIDES),
+  route('HeadSnapshotObject', 'HEAD /bucket/key?daos-snapshot', readSnapshot, OVERRIDES),
+  route(
+    'RestoreSnapshotObject',
+    'PUT /bucket/key?daos-snapshot',
+    as('PutObject', snapshots.restoreSnapshotObject, ['GetObject', 'GetObjectVersion']),
+  ),
+  route('ListKeys', 'GET /?daos-keys', ownKeys.listKeys),
+  route('CreateKey', 'POST /?daos-keys', ownKeys.createKey),
+  route('RevokeKey', 'DELETE /?daos-keys', ownKeys.revokeKey, ['id']),
+];
+
 /** The first that matches applies. */
 export const ROUTES: readonly Route[] = [
+  ...EXTENSIONS,
   route('ListParts', 'GET /bucket/key?uploadId', as('ListMultipartUploadParts', multipart.listParts), ['max-parts', 'part-number-marker']),
   route('GetObjectTagging', 'GET /bucket/key?tagging', as('GetObjectTagging', tagging.getObjectTagging), ['versionId']),
   route('GetObjectAttributes', 'GET /bucket/key?attributes', as('GetObject', getObjectAttributes), ['versionId']),

@@ -105,6 +105,24 @@ it('reads the rows of a chosen key, an account and a revoked key', async () => {
   expect(await (await open({ 'revoked:app': '1' })).merge(keys, { dryRun: true })).toEqual([]);
 });
 
+it('reads version 1 of a derived key, which exists only with the very key that has created it', async () => {
+  const identity = { user: 'alice', uid: 1001, gid: 100, gids: [100], groups: ['users'] };
+  const open = (rows: Record<string, string>) =>
+    AccessKeys.of({ kv: async () => ({ get: async (name: string) => rows[name], keys: () => Object.keys(rows) }) } as never);
+  const id = 'DAOSD0123456789ABCDEF012';
+  const derived = {
+    [`derived:${id}`]: '{"version":1,"secret":"c41d","createdMs":8,"limits":{"isReadOnly":true},"parent":{"id":"app","createdMs":7}}',
+    'derived-from:app:7': `{"version":1,"ids":["${id}"]}`,
+  };
+  const withParent = (createdMs: number) =>
+    open({ ...derived, 'key:app': JSON.stringify({ version: 1, secret: '5ec2e7', identity, createdMs }) });
+  const keys = await withParent(7);
+  const expected = { id, secret: 'c41d', identity, createdMs: 8, limits: { isReadOnly: true }, parent: { id: 'app', createdMs: 7 } };
+  expect([(await keys.list())[1], (await (await open({})).merge(keys, { dryRun: true }))[1]]).toEqual([expected, expected]);
+  expect([await (await withParent(9)).find(id), await (await open(derived)).find(id)]).toEqual([undefined, undefined]);
+  expect(await (await open({ 'revoked:app': '1' })).merge(keys, { dryRun: true })).toEqual([]);
+});
+
 it('reads the container of a grant, and the barriers in the note of a copied part', () => {
   const setting = `{"version":1,"bucket":"b","document":"public-read","grant":${GRANT.slice(0, -1)},"container":"UUID"}}`;
   expect(decodeEnvelope(Buffer.from(setting))?.grant.container).toBe('UUID');

@@ -108,7 +108,7 @@ describe('through S3', () => {
       const tryAll = async (send: (line: string, headers: Record<string, string>, body: string) => Promise<string>) => {
         const passed = [];
         for (const { name, request, selectors } of ROUTES.filter(
-          (route) => !['CreateBucket', 'ListBuckets', 'PostObject'].includes(route.name),
+          (route) => route.request.includes('/bucket') && !['CreateBucket', 'PostObject'].includes(route.name),
         )) {
           const query = selectors
             .filter((one) => one !== 'copy')

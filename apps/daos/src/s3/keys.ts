@@ -2,17 +2,16 @@ import { userInfo } from 'node:os';
 import { addAbortSignal } from 'node:stream';
 
 import type { Pool } from '@daos/client';
-import { isDaosError, isLabel } from '@daos/common';
+import { isDaosError } from '@daos/common';
 import { formatTable, readTextFile } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 import { shellExports } from '@daos/gurt/internal';
-import { AccessKeys, lookUpUser, type AccessKey, type Credentials, type Identity, type KeyLimits } from '@daos/s3/keys';
+import { AccessKeys, flawOfScopes, lookUpUser, type AccessKey, type Credentials, type Identity, type KeyLimits } from '@daos/s3/keys';
 
 import { failAs, withPool } from '../session.js';
 
 const UNIT_MS: Readonly<Record<string, number>> = { s: 1000, m: 60_000, h: 3_600_000, d: 86_400_000 };
 const SECRET_FILE_BYTES_MAX = 4096;
-const SCOPES_MAX = 100;
 
 /** `daos s3 create-key`. Its output can be sourced by a shell. */
 export async function runCreate(context: VerbContext): Promise<VerbResult> {
@@ -57,13 +56,18 @@ async function addKey(context: VerbContext, chosen?: Credentials): Promise<Acces
 /** `daos s3 list-keys`. */
 export async function runList(context: VerbContext): Promise<VerbResult> {
   const found = ((await withKeys(context, 'failed to list the access keys', (keys) => keys.list())) ?? []).map(describe);
-  const rows = found.map(({ access_key_id: id, user, uid, created, buckets, read_only: isReadOnly, expires }) => ({
+  const rows = found.map(({ access_key_id: id, user, uid, created, buckets, read_only: isReadOnly, expires, created_by: parent }) => ({
     'Access Key': id,
     User: user,
     UID: String(uid),
     Created: created,
     Limits:
-      [...(buckets ?? []).map((scope) => JSON.stringify(scope)), isReadOnly && 'read-only', expires && `until ${expires}`]
+      [
+        ...(buckets ?? []).map((scope) => JSON.stringify(scope)),
+        isReadOnly && 'read-only',
+        expires && `until ${expires}`,
+        parent && `created by ${parent}`,
+      ]
         .filter(Boolean)
         .join(', ') || 'none',
   }));
@@ -105,11 +109,8 @@ async function identityOf({ options }: VerbContext): Promise<Identity> {
 
 function limitsOf({ options }: VerbContext): KeyLimits {
   const { bucket = [], readOnly, expires } = options as { bucket?: string[]; readOnly?: boolean; expires?: string };
-  const invalid = bucket.find((scope) => !isLabel(scope.split('/', 1).join('')) || scope.includes('*'));
-  if (invalid !== undefined) throw new Error(`--bucket "${invalid}": expected a bucket's name, or NAME/PREFIX without wildcards`);
-  const keyless = bucket.find((scope) => scope.includes('//'));
-  if (keyless !== undefined) throw new Error(`--bucket ${JSON.stringify(keyless)} matches no key: write one slash in place of several`);
-  if (bucket.length > SCOPES_MAX) throw new Error(`--bucket can be given at most ${SCOPES_MAX} times`);
+  const flaw = flawOfScopes(bucket, '--bucket');
+  if (flaw !== undefined) throw new Error(flaw);
   return {
     scopes: bucket.length > 0 ? bucket : undefined,
     isReadOnly: readOnly === true || undefined,
@@ -125,7 +126,7 @@ function expiryOf(text: string): number {
   throw new Error(`--expires "${text}": expected a duration such as 12h or 30d, or a future time with its zone, such as 2030-01-31T12:00Z`);
 }
 
-function describe({ id, identity: { user, uid }, createdMs, limits = {} }: AccessKey): {
+function describe({ id, identity: { user, uid }, createdMs, limits = {}, parent }: AccessKey): {
   access_key_id: string;
   user: string;
   uid: number;
@@ -133,8 +134,18 @@ function describe({ id, identity: { user, uid }, createdMs, limits = {} }: Acces
   buckets: readonly string[] | undefined;
   read_only: boolean | undefined;
   expires: string | undefined;
+  created_by: string | undefined;
 } {
   const { scopes: buckets, isReadOnly, expiresMs } = limits;
   const expires = expiresMs === undefined ? undefined : new Date(expiresMs).toISOString();
-  return { access_key_id: id, user, uid, created: new Date(createdMs).toISOString(), buckets, read_only: isReadOnly, expires };
+  return {
+    access_key_id: id,
+    user,
+    uid,
+    created: new Date(createdMs).toISOString(),
+    buckets,
+    read_only: isReadOnly,
+    expires,
+    created_by: parent?.id,
+  };
 }

@@ -33,7 +33,7 @@ export class Authenticator {
   private readonly keys = new LruMap<string, Expiring<AccessKey | undefined>>(CACHED_MAX);
   private readonly users = new LruMap<string, Expiring<Account>>(CACHED_MAX);
 
-  constructor(private readonly store: AccessKeys) {}
+  constructor(readonly store: AccessKeys) {}
 
   async authenticate(claim: Claim<SignatureChain | undefined> | undefined): Promise<Caller> {
     if (!claim) return ANONYMOUS;

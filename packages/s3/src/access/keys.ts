@@ -5,11 +5,12 @@ import type { Container, KvObject, Pool, PropValues } from '@daos/client';
 import { Cond, DaosError, isDaosError, principalIsValid } from '@daos/common';
 
 import { CONFIGURATION_TTL_MS } from '../expiring.js';
+import { DERIVED_ID, DERIVED_PREFIX, DerivedKeys, newDerivedId, type Parent } from './derived_keys.js';
 import { lookUpUser, type Identity } from './identity.js';
 import type { KeyLimits } from './key_limits.js';
 
 export { lookUpUser, type Identity } from './identity.js';
-export type { KeyLimits } from './key_limits.js';
+export { flawOfScopes, type KeyLimits } from './key_limits.js';
 
 /** No bucket can be created under this name, because it has an underscore. */
 export const KEYS_CONTAINER = 's3_keys';
@@ -30,6 +31,8 @@ export type Credentials = Pick<AccessKey, 'id' | 'secret'>;
 /** DER_INVAL for credentials that a key cannot have. The message has neither: they may have been swapped. */
 export function checkCredentials({ id, secret }: Credentials): void {
   if (!ID.test(id)) throw new DaosError('INVAL', 'an access key ID must have 3 to 128 letters, digits or the signs . _ @ + -');
+  if (DERIVED_ID.test(id))
+    throw new DaosError('INVAL', 'access key IDs of this form are reserved for keys that users create: choose another');
   if (!SECRET.test(secret)) throw new DaosError('INVAL', 'a secret key must have 8 to 128 printable characters');
 }
 
@@ -40,14 +43,20 @@ export interface AccessKey {
   readonly identity: Identity;
   readonly createdMs: number;
   readonly limits?: KeyLimits;
+  /** The key whose holder has created this one, and with which it ends. */
+  readonly parent?: Parent;
 }
 
 /** The access keys of a pool: one JSON record per key ID, in a container that only its owner can read. */
 export class AccessKeys implements AsyncDisposable {
+  private readonly derived: DerivedKeys;
+
   private constructor(
     private readonly container: Container,
     private readonly table: KvObject,
-  ) {}
+  ) {
+    this.derived = new DerivedKeys(container, table);
+  }
 
   /** With `create`, the container is created if it is missing; otherwise that is DER_NONEXIST. */
   static async open(pool: Pool, { create }: { readonly create: boolean }): Promise<AccessKeys> {
@@ -73,7 +82,7 @@ export class AccessKeys implements AsyncDisposable {
   async create(identity: Identity, limits: KeyLimits = {}, chosen?: Credentials): Promise<AccessKey> {
     const invalid = [identity.user, ...identity.groups].find((name) => name.includes('@') || !principalIsValid(`${name}@`));
     if (invalid !== undefined) throw new DaosError('INVAL', `"${invalid}" is not a valid user or group name`);
-    const { id, secret } = chosen ?? { id: `DAOS${randomBytes(8).toString('hex').toUpperCase()}`, secret: randomBytes(20).toString('hex') };
+    const { id, secret } = chosen ?? { id: `DAOS${randomBytes(8).toString('hex').toUpperCase()}`, secret: newSecret() };
     checkCredentials({ id, secret });
     if ((await lookUpUser(identity.user))?.uid === identity.uid) await this.recordAccount(identity);
     else await this.forgetAccount(identity);
@@ -83,7 +92,30 @@ export class AccessKeys implements AsyncDisposable {
     return key;
   }
 
+  /** A key that acts as the user of `parent`. Undefined when that has `DERIVED_KEYS_MAX` of them. */
+  async derive(parent: AccessKey, limits: KeyLimits): Promise<AccessKey | undefined> {
+    const key = {
+      id: newDerivedId(),
+      secret: newSecret(),
+      createdMs: Date.now(),
+      limits,
+      parent: { id: parent.id, createdMs: parent.createdMs },
+    };
+    return (await this.derived.insert(key)) ? { ...key, identity: parent.identity } : undefined;
+  }
+
+  /** Oldest first. */
+  async derivedFrom(parent: AccessKey): Promise<AccessKey[]> {
+    const keys = await Promise.all((await this.derived.idsOf(parent)).map((id) => this.derived.find(id)));
+    return keys.flatMap((key) => (key ? { ...key, identity: parent.identity } : []));
+  }
+
   async find(id: string): Promise<AccessKey | undefined> {
+    const derived = DERIVED_ID.test(id) ? await this.derived.find(id) : undefined;
+    if (derived) {
+      const parent = await this.find(derived.parent.id);
+      return parent?.createdMs === derived.parent.createdMs ? { ...derived, identity: parent.identity } : undefined;
+    }
     const text = ID.test(id) ? await this.table.get(nameOfKey(id), 'utf8') : undefined;
     return text === undefined ? undefined : decodeAccessKey(id, text);
   }
@@ -92,28 +124,36 @@ export class AccessKeys implements AsyncDisposable {
   async list(): Promise<AccessKey[]> {
     const keys: (AccessKey | undefined)[] = [];
     for await (const name of this.table.keys()) {
-      const id = name.toString().replace(Prefix.CHOSEN_KEY, '');
-      if (nameOfKey(id) === name.toString()) keys.push(await this.find(id));
+      const text = name.toString();
+      const id = text.slice(text.indexOf(':') + 1);
+      if (text === nameOfKey(id) || text === DERIVED_PREFIX + id) keys.push(await this.find(id));
     }
     return keys.filter((key) => key !== undefined).sort((a, b) => a.createdMs - b.createdMs);
   }
 
-  /** When it returns, no gateway accepts a new request with the key. DER_NONEXIST for an unknown one. */
+  /** When it returns, no gateway accepts a new request with the key, or with one that derives from it. DER_NONEXIST for an unknown one. */
   async revoke(id: string): Promise<void> {
-    if (!(await this.find(id))) throw new DaosError('NONEXIST', `there is no access key "${id}"`);
-    await this.table.remove(nameOfKey(id));
-    await this.table.put(Prefix.REVOKED + id, '1').catch(unlessFull);
+    const key = await this.find(id);
+    if (!key) throw new DaosError('NONEXIST', `there is no access key "${id}"`);
+    if (key.parent) await this.derived.remove(id, key.parent).catch(unlessFull);
+    else {
+      await this.table.remove(nameOfKey(id));
+      await this.table.put(Prefix.REVOKED + id, '1').catch(unlessFull);
+      await this.derived.removeAll(key);
+    }
     await setTimeout(CONFIGURATION_TTL_MS);
   }
 
-  /** Adds the keys of a backup that are neither here nor were revoked here, and returns them. */
+  /** Adds the keys of a backup that are neither here nor were revoked here, and returns them. Derived keys come only with their parent. */
   async merge(backup: AccessKeys, { dryRun }: { readonly dryRun: boolean }): Promise<AccessKey[]> {
     const added: AccessKey[] = [];
     for (const key of await backup.list()) {
-      if ((await this.find(key.id)) ?? (await this.table.get(Prefix.REVOKED + key.id))) continue;
-      added.push(key);
+      if (key.parent ?? (await this.find(key.id)) ?? (await this.table.get(Prefix.REVOKED + key.id))) continue;
+      const derived = await backup.derivedFrom(key);
+      added.push(key, ...derived);
       if (dryRun) continue;
       if (await backup.hadAccount(key.identity)) await this.recordAccount(key.identity);
+      for (const { limits = {}, ...child } of derived) await this.derived.insert({ ...child, limits, parent: key });
       await this.insert(key);
     }
     return added;
@@ -124,7 +164,8 @@ export class AccessKeys implements AsyncDisposable {
     if ((await lookUpUser(to.user))?.uid === to.uid) await this.recordAccount(to);
     for (const { id, ...record } of await this.list()) {
       const { user, uid } = record.identity;
-      if (user === from.user && uid === from.uid) await this.table.put(nameOfKey(id), encodeAccessKey({ ...record, identity: to }));
+      if (!record.parent && user === from.user && uid === from.uid)
+        await this.table.put(nameOfKey(id), encodeAccessKey({ ...record, identity: to }));
     }
   }
 
@@ -165,6 +206,10 @@ export class AccessKeys implements AsyncDisposable {
     if (old) throw new DaosError('EXIST', `user ${identity.user} had an account: revoke its keys first, such as ${old.id}`);
     await this.table.remove(nameOfAccount(identity));
   }
+}
+
+function newSecret(): string {
+  return randomBytes(20).toString('hex');
 }
 
 function nameOfKey(id: string): string {

@@ -1,6 +1,7 @@
 import type { Container, Pool } from '@daos/client';
-import { Permission, isDaosError } from '@daos/common';
+import { Permission, isDaosError, type Epoch } from '@daos/common';
 import { Keyspace } from '@daos/dfs/keyspace';
+import { LruMap } from '@daos/gurt';
 
 import type { Grants } from '../access/grants.js';
 import type { Identity } from '../access/identity.js';
@@ -29,6 +30,8 @@ const NEEDS = {
 
 export type Need = keyof typeof NEEDS;
 
+/** Per open bucket. Each keeps the names of the large directories that were listed in it. */
+const SNAPSHOTS_MOUNTED_MAX = 4;
 const DOCUMENT_BYTES_MAX = 64 * 1024;
 
 /** `policy` is the ACL of a container. */
@@ -46,6 +49,8 @@ export class Bucket {
   readonly policy = new Expiring(async () => new Policy('container', await this.container.getProps(POLICY_PROPS)));
   readonly cors = new Expiring(() => this.configuration('s3.cors'));
   readonly settings = new Expiring(() => this.loadSettings());
+  /** A mounted snapshot holds nothing on the servers, so it needs no closing. */
+  private readonly snapshots = new LruMap<Epoch, Bucket>(SNAPSHOTS_MOUNTED_MAX);
   private firstPolicy: Policy | undefined;
 
   private constructor(
@@ -66,6 +71,14 @@ export class Bucket {
       await container.close().catch(() => undefined);
       throw error;
     }
+  }
+
+  /** The bucket with the files of a snapshot, and its present ACL and settings. It must not be closed. */
+  async at(snapshot: Epoch): Promise<Bucket> {
+    const bucket =
+      this.snapshots.get(snapshot) ?? new Bucket(this.container, await Keyspace.mount(this.container, { snapshot }), this.grants);
+    this.snapshots.set(snapshot, bucket);
+    return bucket;
   }
 
   /** False when the container has another label now, or is open read-only under an ACL that has changed. */
