@@ -52,7 +52,7 @@ export const MAY_IMPORT = {
   'apps/bench': [...CLIENT, 'rdb', 'vos', 'local-app', 'metrics-app'],
   'apps/cart': [...L1, 'cart', 'client', 'control'],
   'apps/dfuse': ['gurt', 'common', 'native', 'client', 'dfs'],
-  'apps/s3': ['gurt', 'common', 'client', 'control', 's3'],
+  'apps/s3': ['gurt', 'common', 'client', 'control', 's3', 'console-app'],
   'apps/csi': [...L1, 'client', 'dfs', 'control', 'archive'],
   'apps/ddb': ['gurt', 'common', 'native', 'vea', 'bio', 'vos', 'rdb'],
   'apps/local': [...CLIENT, 'console-app'],

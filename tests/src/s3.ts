@@ -69,6 +69,8 @@ export class TestGateway extends S3Endpoint {
     url: string,
     readonly metricsUrl: string,
     key: Credentials,
+    /** With the option `--web`. */
+    readonly webUrl = '',
   ) {
     super(url, key);
   }
@@ -80,9 +82,9 @@ export class TestGateway extends S3Endpoint {
       stdio: ['pipe', 'pipe', 'inherit'],
     });
     const [ready] = (await Promise.race([once(child.stdout, 'data'), once(child, 'exit')])) as unknown[];
-    const [, url, metricsUrl] = /at (\S+), metrics at (\S+)/.exec(String(ready)) ?? [];
+    const [, url, metricsUrl, webUrl] = /at (\S+), metrics at ([^\s,]+)(?:, web page at (\S+))?/.exec(String(ready)) ?? [];
     if (url === undefined || metricsUrl === undefined) throw new Error(`daos_s3 did not start: ${String(ready)}`);
-    return new TestGateway(child, url, metricsUrl, key);
+    return new TestGateway(child, url, metricsUrl, key, webUrl);
   }
 
   /** Returns the exit status. */

@@ -6,6 +6,7 @@ import { createSecureContext } from 'node:tls';
 
 import { daosInit, type Daos, type Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
+import { pageFile } from '@daos/console-app/page_files';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
 import { Reloading, errorMessage, getLogger, optimizeSooner, readPem, steadyOutput } from '@daos/gurt';
 import { answerHeartbeats } from '@daos/gurt/internal';
@@ -28,7 +29,7 @@ async function run(flags: GatewayFlags): Promise<void> {
   const service = await (hasWorkers ? startWorkers(flags.workers) : startGateway(flags));
   try {
     const stopped = new Promise<void>((resolve) => (onStop = resolve));
-    await (cluster.isPrimary ? announce(flags, service) : report({ port: service.port }));
+    await (cluster.isPrimary ? announce(flags, service) : report({ ports: service.ports }));
     await Promise.race([stopped, service.failed]);
   } finally {
     await service.stop();
@@ -38,8 +39,9 @@ async function run(flags: GatewayFlags): Promise<void> {
 async function announce(flags: GatewayFlags, service: Service): Promise<void> {
   const metrics = flags.metrics && (await MetricsEndpoint.listen(flags.metrics.host, flags.metrics.port, () => service.metrics()));
   const metricsNote = flags.metrics && metrics ? `, metrics at ${urlOf('http', flags.metrics, metrics.port)}/metrics` : '';
-  const url = urlOf(flags.tlsCert === undefined ? 'http' : 'https', flags.listen, service.port);
-  process.stdout.write(`Serving pool ${flags.pool} at ${url}${metricsNote}\n`);
+  const [scheme, { s3, web }] = [flags.tlsCert === undefined ? 'http' : 'https', service.ports];
+  const webNote = flags.web && web !== undefined ? `, web page at ${urlOf(scheme, flags.web, web)}/` : '';
+  process.stdout.write(`Serving pool ${flags.pool} at ${urlOf(scheme, flags.listen, s3)}${metricsNote}${webNote}\n`);
 }
 
 async function startGateway(flags: GatewayFlags): Promise<Service> {
@@ -50,6 +52,7 @@ async function startGateway(flags: GatewayFlags): Promise<Service> {
   const domains = [...(flags.domain ?? []), 'localhost'];
   const gateway = await Gateway.start({
     ...{ pool, ...flags.listen, tls, domains, accessLog },
+    web: flags.web && { ...flags.web, fileAt: async (path) => pageFile((await import('#assets')).ASSETS, path) },
     idleTimeoutMs: flags.idleTimeout * 1000,
     allowsAnonymous: flags.allowAnonymous,
     ignoresPublicAcls: flags.ignorePublicAcls,
@@ -67,7 +70,12 @@ async function startGateway(flags: GatewayFlags): Promise<Service> {
     ]);
     if (accessLog) await Promise.race([new Promise((resolve) => accessLog.write('', resolve)), setTimeout(1000)]);
   };
-  return { port: gateway.port, metrics: () => gateway.metrics(), failed: new Promise(() => undefined), stop };
+  return {
+    ports: { s3: gateway.port, web: gateway.webPort },
+    metrics: () => gateway.metrics(),
+    failed: new Promise(() => undefined),
+    stop,
+  };
 }
 
 /** A gateway that may not create containers can still serve existing ones. */

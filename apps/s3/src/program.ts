@@ -16,6 +16,7 @@ export interface Address {
 export interface GatewayFlags {
   readonly pool: string;
   readonly listen: Address;
+  readonly web?: Address;
   readonly tlsCert?: string;
   readonly tlsKey?: string;
   readonly domain?: readonly string[];
@@ -38,6 +39,7 @@ export function gatewayProgram(): Command {
     .version(versionLine('daos_s3'), '--version', 'show the version')
     .requiredOption('--pool <label>', 'label or UUID of the pool')
     .requiredOption('--listen <host:port>', 'address of the endpoint, such as 127.0.0.1:9000 or [::]:9000', parseAddress)
+    .option('--web <host:port>', 'serve the web page for files at this address, which needs a port of its own', parseAddress)
     .option('--tls-cert <file>', 'serve HTTPS with this certificate chain (PEM)')
     .option('--tls-key <file>', 'private key of the certificate (PEM)')
     .option('--domain <name>', 'also accept BUCKET.NAME as the host; repeatable', (name, names: string[] = []) => [

@@ -4,9 +4,14 @@ import { on } from 'node:events';
 
 import { sumOfMetrics, type MetricValues } from '@daos/s3';
 
+export interface Ports {
+  readonly s3: number;
+  readonly web: number | undefined;
+}
+
 /** A gateway in this process, or several in workers. */
 export interface Service {
-  readonly port: number;
+  readonly ports: Ports;
   metrics(): Promise<string>;
   /** Rejects when it ends by itself. */
   readonly failed: Promise<never>;
@@ -16,7 +21,7 @@ export interface Service {
 
 /** A message of a worker has one of these. */
 interface Reports {
-  readonly port: number;
+  readonly ports: Ports;
   readonly error: string;
   readonly metrics: MetricValues;
 }
@@ -47,8 +52,11 @@ export async function startWorkers(count: number): Promise<Service> {
   let scrape: Promise<string> | undefined;
   const metrics = (): Promise<string> => (scrape ??= scrapeAll(workers).finally(() => (scrape = undefined)));
   try {
-    const [port = 0] = await Promise.race([Promise.all(workers.map((worker) => nextReport(worker, 'port'))), failed]);
-    return { port, metrics, failed, stop };
+    const [ports = { s3: 0, web: undefined }] = await Promise.race([
+      Promise.all(workers.map((worker) => nextReport(worker, 'ports'))),
+      failed,
+    ]);
+    return { ports, metrics, failed, stop };
   } catch (error) {
     await stop();
     throw error;

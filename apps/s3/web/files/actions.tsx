@@ -1,0 +1,120 @@
+// What a user can do with a file.
+import { plural } from '@daos/console-app/web/format';
+import { useMemo, useState, type ReactNode } from 'react';
+
+import { CopyField, Dialog, FormDialog, formatDate } from '../controls';
+import { versioningOf } from '../s3/buckets';
+import type { Client } from '../s3/client';
+import { nameOf } from '../s3/listing';
+import { deleteAll, downloadLink, restore, type Source } from '../s3/objects';
+import { useSession } from '../session';
+import { useLoad } from '../use_load';
+
+/** Of the links that the page uses itself. A browser requests them again to resume a download or to seek in a video. */
+export const OWN_LINK_SECONDS = 3600;
+const LIFETIMES = [
+  ['1 hour', 3600],
+  ['1 day', 86_400],
+  ['7 days', 604_800],
+] as const;
+
+/** The browser streams it to the disk. */
+export function download(client: Client, source: Source): void {
+  Object.assign(document.createElement('a'), { href: downloadLink(client, source, OWN_LINK_SECONDS), download: '' }).click();
+}
+
+interface ChangeProps {
+  /** Also after a failure, which may have changed a part. */
+  readonly onChange: (isComplete: boolean) => void;
+  readonly onClose: () => void;
+}
+
+export function DeleteDialog({
+  bucket,
+  keys,
+  onChange,
+  onClose,
+}: ChangeProps & { readonly bucket: string; readonly keys: readonly string[] }): ReactNode {
+  const { client } = useSession();
+  const [count, setCount] = useState(0);
+  const subject = keys.length === 1 ? nameOf(keys[0] ?? '') : plural(keys.length, 'item');
+  const submit = (_: FormData, signal: AbortSignal): Promise<void> =>
+    reporting(deleteAll(client, bucket, keys, signal, setCount), onChange);
+  return (
+    <FormDialog title={`Delete ${subject}?`} verb="Delete" isDangerous onSubmit={submit} onClose={onClose}>
+      <p>
+        {keys.some((key) => key.endsWith('/')) && 'A directory is deleted with all files in it. '}
+        <Consequence bucket={bucket} subject="What you delete" />
+      </p>
+      <p className="muted" role="status">
+        {count > 0 && `${plural(count, 'file')} deleted`}
+      </p>
+    </FormDialog>
+  );
+}
+
+export function RestoreDialog({
+  source,
+  label,
+  onChange,
+  onClose,
+}: ChangeProps & { readonly source: Source; readonly label: string }): ReactNode {
+  const { client } = useSession();
+  return (
+    <FormDialog
+      title={`Restore ${nameOf(source.key)}?`}
+      verb="Restore"
+      onSubmit={(_, signal) => reporting(restore(client, source, signal), onChange)}
+      onClose={onClose}
+    >
+      <p>
+        The {label} becomes the current file. <Consequence bucket={source.bucket} subject="A file that it replaces" />
+      </p>
+    </FormDialog>
+  );
+}
+
+export function ShareDialog({ source, onClose }: { readonly source: Source; readonly onClose: () => void }): ReactNode {
+  const { client, account } = useSession();
+  const [seconds, setSeconds] = useState<number>(LIFETIMES[1][1]);
+  const { link, endMs } = useMemo(
+    () => ({
+      link: downloadLink(client, source, seconds),
+      endMs: Math.min(Date.now() + seconds * 1000, account.key.expiresMs ?? Infinity),
+    }),
+    [client, account, source, seconds],
+  );
+  return (
+    <Dialog title={`Share ${nameOf(source.key)}`} onClose={onClose}>
+      <label>
+        Expires after
+        <select value={seconds} onChange={({ target }) => setSeconds(Number(target.value))}>
+          {LIFETIMES.map(([label, value]) => (
+            <option key={value} value={value}>
+              {label}
+            </option>
+          ))}
+        </select>
+      </label>
+      <CopyField label="Link" value={link} />
+      <p className="muted">Anyone who has the link can download the file until {formatDate(endMs)}, unless your key is revoked earlier.</p>
+    </Dialog>
+  );
+}
+
+function Consequence({ bucket, subject }: { readonly bucket: string; readonly subject: string }): ReactNode {
+  const { client } = useSession();
+  const { value, isLoading } = useLoad((signal) => versioningOf(client, bucket, signal), bucket);
+  if (isLoading) return null;
+  return `${subject} ${value === 'Enabled' ? 'stays as an earlier version' : 'is lost, unless a snapshot has it'}.`;
+}
+
+async function reporting(change: Promise<void>, onChange: ChangeProps['onChange']): Promise<void> {
+  try {
+    await change;
+  } catch (error) {
+    onChange(false);
+    throw error;
+  }
+  onChange(true);
+}
