@@ -104,6 +104,9 @@ describe('the npm package daos-local, for an ordinary user in an empty directory
     expect(await (await fetch(url!)).text()).toContain('<title>DAOS console</title>');
     const health = await fetch(`${url}api/health`, { headers: { authorization: `Bearer ${token}` } });
     expect(await health.json()).toMatchObject({ status: 'healthy' });
+    const page = /^Files in a browser: (\S+)/m.exec(running.output)![1]!;
+    const [, script = ''] = /<script .*src="(.*?)"/.exec(await (await fetch(page)).text()) ?? [];
+    expect(await (await fetch(new URL(script, page))).text()).toContain('daos-snapshot');
     const [endpoint = '', id = '', secret = ''] = readFileSync(join(cwd, 'the system/s3.env'), 'utf8').match(/(?<==).*/g)!;
     const path = '/home/docs/README.md';
     const { headers } = signRequest({ method: 'GET', path, headers: { host: new URL(endpoint).host } }, { id, secret });

@@ -15,7 +15,7 @@ import { LOOPBACK } from './network.js';
 import type { ManagedProcess } from './process.js';
 import { writeState } from './state_file.js';
 
-const SERVING = /^Serving pool \S+ at (\S+):(\d+)(?:, metrics at (\S+))?\n/m;
+const SERVING = /^Serving pool \S+ at (\S+):(\d+)(?:, metrics at (\S+))?(?:, web page at \S+:(\d+)\/)?\n/m;
 const ALL_ADDRESSES = ['0.0.0.0', '[::]'];
 
 /** Those without a comment are the options of `daos_s3`. */
@@ -34,6 +34,7 @@ export interface LocalGatewayOptions {
   readonly domain?: readonly string[];
   readonly accessLog?: string;
   readonly metrics?: string;
+  readonly web?: string;
   /** Receives notices about access keys. */
   readonly onStep?: (step: string) => void;
   /** Cancels the start. */
@@ -45,6 +46,8 @@ export class LocalGateway implements Restartable {
   private constructor(
     /** For clients on this host. */
     readonly url: string,
+    /** Of the web page, if it is served. */
+    readonly webUrl: string | undefined,
     readonly key: AccessKey,
     /** Sets the endpoint and the credentials when a shell sources it. */
     readonly envFile: string,
@@ -62,18 +65,24 @@ export class LocalGateway implements Restartable {
     const { folder } = system;
     const key = await ensureAccessKey(folder, options.credentials, options.onStep);
     for (const bucket of options.bucket ?? []) await ensureContainer(folder.runDir, POOL_LABEL, bucket);
-    const launch = async (at: number, signal: AbortSignal | undefined): Promise<ManagedProcess> => {
-      const process = spawnOn(system, ['s3', 'daos_s3', ...argumentsOf(at, options)], { env: addedEnv, readsOutput: true });
+    const launch = async (at: number, web: string | undefined, signal: AbortSignal | undefined): Promise<ManagedProcess> => {
+      const process = spawnOn(system, ['s3', 'daos_s3', ...argumentsOf(at, { ...options, ...(web !== undefined && { web }) })], {
+        env: addedEnv,
+        readsOutput: true,
+      });
       await process.untilReady(() => SERVING.test(process.output), 'the S3 gateway did not start', signal);
       return process;
     };
-    const process = await launch(port, options.signal);
+    const process = await launch(port, options.web, options.signal);
     try {
       const servedPort = Number(SERVING.exec(process.output)?.[2]);
       const url = `${originOf(options)}:${servedPort}`;
       const env = { AWS_ENDPOINT_URL: url, AWS_ACCESS_KEY_ID: key.id, AWS_SECRET_ACCESS_KEY: key.secret, AWS_REGION: 'us-east-1' };
       await writeState(folder.s3Env, shellExports(env));
-      return new LocalGateway(url, key, folder.s3Env, process, (signal) => launch(servedPort, signal));
+      const [webHost, webPort] = [options.web?.replace(/:\d+$/, ''), SERVING.exec(process.output)?.[4]];
+      const webUrl = webHost && `${originOf({ ...options, host: webHost })}:${webPort}/`;
+      const relaunch = (signal: AbortSignal): Promise<ManagedProcess> => launch(servedPort, webHost && `${webHost}:${webPort}`, signal);
+      return new LocalGateway(url, webUrl, key, folder.s3Env, process, relaunch);
     } catch (error) {
       await process.stop();
       throw error;
@@ -119,6 +128,7 @@ function argumentsOf(
     domain,
     accessLog,
     metrics,
+    web,
   }: LocalGatewayOptions,
 ): string[] {
   const valued = {
@@ -131,6 +141,7 @@ function argumentsOf(
     domain,
     'access-log': accessLog,
     metrics,
+    web,
   };
   const words = Object.entries(valued).flatMap(([name, values = []]) => [values].flat().flatMap((value) => [`--${name}`, value]));
   return [...words, ...(allowAnonymous ? ['--allow-anonymous'] : []), ...(ignorePublicAcls ? ['--ignore-public-acls'] : [])];

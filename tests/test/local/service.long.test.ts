@@ -181,6 +181,7 @@ describe('daos_local', () => {
   it('reports its disk and its gateway to the console', async () => {
     await start('--s3 0');
     const { addresses, processes } = await status();
+    expect(await (await fetch(addresses['files']!)).text()).toContain('<title>DAOS files</title>');
     const [url, token] = addresses['console']!.split('#token=');
     const report = async (): Promise<string> => (await fetch(`${url}api/host`, { headers: { authorization: `Bearer ${token}` } })).text();
     expect(JSON.parse(await report())).toMatchObject({

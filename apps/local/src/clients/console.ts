@@ -3,11 +3,11 @@ import { join } from 'node:path';
 
 import { WebConsole, type HostReport } from '@daos/console-app';
 import { ControlClient, loadControlConfig } from '@daos/control';
-import { findFreePorts, portsAreFree } from '@daos/gurt';
 
 import type { SystemFolder } from '../folder.js';
 import { LOOPBACK } from '../network.js';
 import { readState, writeState } from '../state_file.js';
+import { rememberedPort } from './remembered_port.js';
 
 const TOKEN_BYTES = 24;
 
@@ -24,11 +24,8 @@ export async function startConsole(
 ): Promise<LocalConsole> {
   const [portFile, tokenFile] = [join(folder.dir, 'console.port'), join(folder.dir, 'console.token')];
   if (readState(tokenFile) === '') await writeState(tokenFile, `${randomBytes(TOKEN_BYTES).toString('base64url')}\n`);
-  if (!Number(readState(portFile))) await writeState(portFile, `${await findFreePorts(1)}\n`);
-  const port = Number(readState(portFile));
-  const isFree = await portsAreFree(port, 1);
-  if (!isFree) onStep(`WARNING: port ${port} is in use, so the console has another one this time; to move it, edit ${portFile}`);
+  const port = await rememberedPort(portFile, 'the console', onStep);
   const client = new ControlClient(await loadControlConfig(folder.controlConfig));
-  const webConsole = await WebConsole.start(client, { listen: `${LOOPBACK.address}:${isFree ? port : 0}`, tokenFile }, queryHost);
+  const webConsole = await WebConsole.start(client, { listen: `${LOOPBACK.address}:${port}`, tokenFile }, queryHost);
   return { loginUrl: webConsole.loginUrl, close: () => webConsole.close().finally(() => client[Symbol.dispose]()) };
 }

@@ -97,6 +97,9 @@ export function startOptions(): Option[] {
 
 function gatewayOptions(): Option[] {
   return [
+    option('--web <address>', 'address of the web page for files, as for --s3, or off; default: a free port on the host of --s3').argParser(
+      (text) => (text === 'off' ? text : parseEndpoint(text)),
+    ),
     option('--access-key <id>', "ID of the owner's access key; default: a generated key, in DIR/s3.env"),
     option('--secret-key-file <file>', `file with its secret; or set ${SECRET_VARIABLE}`).argParser(absolute),
     option('--bucket <names>', 'create these buckets unless they exist; comma-separated').argParser(listOf(checkBucketName)),

@@ -17,7 +17,7 @@ const EXIT_INTERRUPTED = 130;
 export interface ServiceStatus {
   readonly state: 'starting' | 'running' | 'stopping' | 'stopped' | 'failed';
   readonly pid: number;
-  readonly addresses: Readonly<Partial<Record<'network' | 'mount' | 's3' | 'metrics' | 'console', string>>>;
+  readonly addresses: Readonly<Partial<Record<'network' | 'mount' | 's3' | 'files' | 'metrics' | 'console', string>>>;
   /** Why other hosts cannot connect. */
   readonly network_problem?: string | undefined;
   /** The pid is null for one that is down. `check` adds why one that runs does not serve. */

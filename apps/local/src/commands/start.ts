@@ -1,8 +1,11 @@
+import { join } from 'node:path';
+
 import { errorMessage } from '@daos/gurt';
 import { shellWord } from '@daos/gurt/internal';
 
 import { ensureSchedule } from '../administrator.js';
 import { startConsole, type LocalConsole } from '../clients/console.js';
+import { rememberedPort } from '../clients/remembered_port.js';
 import { readRecord } from '../disks/record.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '../local_system.js';
 import { LocalGateway, type LocalGatewayOptions } from '../s3.js';
@@ -83,11 +86,21 @@ async function scheduleSnapshots({ agentDir }: LocalSystem, labels: readonly str
 
 async function serveS3(service: Service, system: LocalSystem, endpoint: string, options: LocalGatewayOptions): Promise<LocalGateway> {
   const [host = '', port] = endpoint.split(/:(?=\d+$)/);
-  const gateway = await LocalGateway.start(system, Number(port), {}, { ...options, host, onStep: printStep, signal: service.signal });
+  const { web = `${host}:${await rememberedPort(join(system.folder.dir, 'web.port'), 'the web page', printStep)}`, ...others } = options;
+  const gateway = await LocalGateway.start(
+    system,
+    Number(port),
+    {},
+    { ...others, ...(web !== 'off' && { web }), host, onStep: printStep, signal: service.signal },
+  );
   service.add(gateway);
   service.addresses.s3 = gateway.url;
   if (gateway.metricsUrl !== undefined) service.addresses.metrics = gateway.metricsUrl;
   const scope = new URL(gateway.url).hostname === host ? '' : ` (listening on ${host})`;
   process.stdout.write(`S3 is served at ${gateway.url}${scope}; for its credentials run: . ${shellWord(gateway.envFile)}\n`);
+  if (gateway.webUrl !== undefined) {
+    service.addresses.files = gateway.webUrl;
+    process.stdout.write(`Files in a browser: ${gateway.webUrl} (sign in with those credentials)\n`);
+  }
   return gateway;
 }
