@@ -1,15 +1,19 @@
 import type { RpcReply, RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
-import type { DtxHandle, VosObjects } from '@daos/vos';
+import { VosFlag, type DtxHandle, type VosObjects } from '@daos/vos';
 
 import { ObjFlag, TxOpKind, type ObjAnswer, type ObjCpdIn, type ObjHead } from '../../rpc.js';
 import type { ModifiedPart } from '../lease/grants.js';
 import { makeInOrder } from '../make_in_order.js';
 import { Charge, awaitAllowance, isSuperblock } from '../quota.js';
+import { spaceFlagsOf } from '../space_wait.js';
 import { answerOf, type Admitted, type ObjTarget } from '../target.js';
 import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, isUpdate, TxParts, type TxPart } from './tx_parts.js';
 import { stepsOf, type TxStep } from './tx_steps.js';
 import type { ObjWrite, WriteTask } from '../write.js';
+
+/** Of the values that a removal may rewrite on a full target. */
+const REWRITTEN_BYTES_MAX = 16 * 1024;
 
 /** Serves OBJ_DEPOSIT. It never waits for another request, so deposits cannot deadlock with the transactions that use them. */
 export async function serveDeposit(target: ObjTarget, request: RpcRequest<{ readonly head: ObjHead }>): Promise<RpcReply<ObjAnswer>> {
@@ -102,7 +106,8 @@ async function serveOperations(
     make: (dtx) => {
       // readers ask all shards, and only the leader knows until then
       dtx.mustCommitNow = true;
-      return make(container, dtx, steps);
+      const isFreeing = tx.isRemoval && onlyRewrites(container, own, modifications);
+      return make(container, dtx, steps, spaceFlagsOf(input.head) | (isFreeing ? VosFlag.CRIT : 0));
     },
     modifies,
     reads,
@@ -118,11 +123,17 @@ async function serveOperations(
   return write.run(task);
 }
 
-async function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[]): Promise<void> {
+/** A removal may have to lower a link count or shorten a list. That adds no use, so it shares the reserve of punches. */
+function onlyRewrites(container: VosObjects, own: readonly TxPart[], modifications: readonly TxStep[]): boolean {
+  const bytes = own.reduce((sum, { op, value }) => sum + (isUpdate(op) ? value.length : 0), 0);
+  return bytes <= REWRITTEN_BYTES_MAX && modifications.every(({ update }) => !update || container.addsUse?.(update) === false);
+}
+
+async function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[], spaceFlags: number): Promise<void> {
   // a value that is not there refuses the transaction before it has left a trace
   for (const step of steps) {
     const comparing = step.expects?.(container, dtx);
     if (comparing) await comparing;
   }
-  await makeInOrder(dtx, steps, (step) => step.run(container, dtx));
+  await makeInOrder(dtx, steps, (step) => step.run(container, dtx, spaceFlags));
 }

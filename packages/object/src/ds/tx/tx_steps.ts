@@ -7,7 +7,6 @@ import { expectValues } from './expect_values.js';
 import { readIodsOf } from '../iods.js';
 import { checkPunchKeys, type PunchKeys } from '../punch.js';
 import type { ShardUpdate } from '../quota.js';
-import { spaceFlagsOf } from '../space_wait.js';
 import { objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import type { TxPart } from './tx_parts.js';
 import { contentOf, vosUpdateOf } from '../update.js';
@@ -22,8 +21,8 @@ export interface TxStep {
   readonly update?: ShardUpdate;
   /** Compares values, before any step is taken. DER_TX_RESTART. */
   readonly expects?: (container: VosObjects, dtx: DtxHandle) => void | Promise<void>;
-  /** Resolves when it is durable. */
-  readonly run: (container: VosObjects, dtx: DtxHandle) => Promise<void>;
+  /** Resolves when it is durable. `spaceFlags` say which space an update may use. */
+  readonly run: (container: VosObjects, dtx: DtxHandle, spaceFlags: number) => Promise<void>;
 }
 
 /** What one operation does on this target. Values are verified first. Throws DER_INVAL, DER_IO_INVAL or DER_CSUM. */
@@ -60,18 +59,17 @@ function valueSteps(
   const iods = kind === TxOpKind.STAMPED_UPDATE ? sent.slice(0, -1) : sent;
   const content = contentOf({ checksumType, checksumChunk, dkey, dkeyChecksum, iods }, { handle: admitted.handle, unit, flavours }, value);
   const verified = verifyValues(target, admitted, content);
-  const flags = spaceFlagsOf(head);
   const steps = objects.map((object) => {
-    if (kind === TxOpKind.STAMPED_UPDATE) return stampedStep(target, admitted, object, dkey, content, sent.at(-1)?.size ?? -1, flags);
-    return (kind === TxOpKind.UPDATE ? updateStep : expectStep)(target, object, dkey, content, flags);
+    if (kind === TxOpKind.STAMPED_UPDATE) return stampedStep(target, admitted, object, dkey, content, sent.at(-1)?.size ?? -1);
+    return (kind === TxOpKind.UPDATE ? updateStep : expectStep)(target, object, dkey, content);
   });
   return verified ? verified.then(() => steps) : steps;
 }
 
-function updateStep(target: ObjTarget, { unit, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent, flags: number): TxStep {
+function updateStep(target: ObjTarget, { unit, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent): TxStep {
   return {
     update: { oid: unit, flavours, dkey, iods: content.iods },
-    run: (container, dtx) => container.update(vosUpdateOf(target, unit, flavours, dkey, content, flags, dtx.epoch), dtx),
+    run: (container, dtx, flags) => container.update(vosUpdateOf(target, unit, flavours, dkey, content, flags, dtx.epoch), dtx),
   };
 }
 
@@ -83,7 +81,6 @@ function stampedStep(
   dkey: Uint8Array,
   content: ObjContent,
   offset: number,
-  flags: number,
 ): TxStep {
   const { iods, values, checksums } = content;
   const [iod, sent] = [iods[0] as Iod, values[0] as Uint8Array];
@@ -92,13 +89,13 @@ function stampedStep(
   }
   return {
     update: { oid: object.unit, flavours: object.flavours, dkey, iods },
-    run(container, dtx) {
+    run(container, dtx, flags) {
       const value = Buffer.from(sent);
       value.writeBigUInt64LE(dtx.epoch, offset);
       const stamped = [value, ...values.slice(1)];
       const sums = checksums && [checksummerOf(admitted.handle)?.value(iod, value), ...checksums.slice(1)];
       const update = sums ? { iods, values: stamped, checksums: sums } : { iods, values: stamped };
-      return updateStep(target, object, dkey, update, flags).run(container, dtx);
+      return updateStep(target, object, dkey, update).run(container, dtx, flags);
     },
   };
 }
