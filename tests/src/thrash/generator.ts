@@ -26,6 +26,8 @@ const START_MS = { min: 2000, spread: 4000 };
 export interface GeneratorOptions {
   readonly coverage: Coverage;
   readonly providers: readonly string[];
+  /** The programs under test cannot keep versions. */
+  readonly lacksVersions?: boolean;
   /** Every round has these. */
   readonly required?: readonly Operation[];
   /** Every configuration has these, in the words of `settingsOf`. */
@@ -39,7 +41,8 @@ export function generatePlan(seed: number, options: GeneratorOptions): Plan {
   const { providers, required = [], settings = [] } = options;
   const random = seededRandom(seed);
   for (let tried = 0; tried < CONFIGURATIONS_MAX; tried++) {
-    const configuration = (seed + tried) % SEEDS_PER_DISK_HOST === 0 ? diskConfigurationOf(random) : configurationOf(random, providers);
+    const system = (seed + tried) % SEEDS_PER_DISK_HOST === 0 ? diskConfigurationOf(random) : configurationOf(random, providers);
+    const configuration = { ...system, hasVersions: !options.lacksVersions && (seed + tried) % 2 === 1 };
     if (required.some((operation) => operation.applies?.(configuration) === false)) continue;
     if (!settings.every((setting) => settingsOf(configuration).includes(setting))) continue;
     return { seed, configuration, rounds: Array.from({ length: ROUNDS }, (_, i) => roundOf(random, configuration, i, options)) };
@@ -67,6 +70,7 @@ function configurationOf(random: Random, providers: readonly string[]): Configur
     hasChecksums: !oneIn(3),
     isPoolSmall: oneIn(3),
     hasQuotas: oneIn(3),
+    hasVersions: false,
     isPoolOld,
   };
 }

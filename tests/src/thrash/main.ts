@@ -1,6 +1,6 @@
 // npm run thrash: see README.md in this directory.
 import { setMaxListeners } from 'node:events';
-import { mkdirSync } from 'node:fs';
+import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
 import { inspect } from 'node:util';
 
@@ -80,8 +80,9 @@ async function replay(plan: Plan, options: Options): Promise<void> {
 
 async function explore(options: Options): Promise<void> {
   const providers = ['ofi+tcp', 'libfabric+tcp'].filter((provider) => isProviderUsable(provider, 'lo'));
+  const lacksVersions = !existsSync(join(options.checkout, 'packages/dfs/src/keyspace/versions'));
   let { seed } = options;
-  do await run(generatePlan(seed++, { ...options, providers, coverage: Coverage.read(pairsOf(options)) }), options);
+  do await run(generatePlan(seed++, { ...options, providers, lacksVersions, coverage: Coverage.read(pairsOf(options)) }), options);
   while (hasTime(options));
   const pairsAmong = (count: number): number => (count * (count - 1)) / 2;
   const possible = pairsAmong(OPERATIONS.length) - pairsAmong(OPERATIONS.filter(({ breaksDevice }) => breaksDevice).length);

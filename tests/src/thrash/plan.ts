@@ -20,6 +20,8 @@ const CONFIGURATION = z.strictObject({
   hasChecksums: z.boolean(),
   isPoolSmall: z.boolean(),
   hasQuotas: z.boolean(),
+  /** `home` keeps the versions that S3 replaces. */
+  hasVersions: z.boolean().default(false),
   /** An earlier release has created the pool. */
   isPoolOld: z.boolean(),
 });

@@ -1,6 +1,7 @@
 import { checkData, checkService, tidy } from './checks/data.js';
 import { Recovery } from './checks/recovery.js';
 import { checkRefused } from './checks/refusal.js';
+import { checkVersions } from './checks/versions.js';
 import type { Coverage } from './coverage.js';
 import { operationNamed } from './operations/index.js';
 import { Step } from './operations/step.js';
@@ -49,6 +50,7 @@ export async function runRound(world: World, planned: readonly PlannedStep[], co
   for (const slot of world.servers.disks.slots.flat()) slot.accept();
   for (const { afterwards, planned: step } of steps) if (afterwards) await world.attempt(`after ${step.operation}`, afterwards);
   await tidy(world);
+  await world.attempt('s3', () => checkVersions(world));
   await checkData(world);
   await checkService(world);
 }

@@ -15,6 +15,7 @@ import { Conditions, NO_SPACE } from './model/conditions.js';
 import { Contents } from './model/contents.js';
 import { FILES, LOCK_FILE, bytesOf, treeOf, treeWith } from './model/files.js';
 import type { Snapshot } from './model/snapshots.js';
+import { Versions } from './model/versions.js';
 import { Violation } from './model/violation.js';
 import type { Configuration } from './plan.js';
 import { DiskHost } from './system/disk_host.js';
@@ -35,6 +36,7 @@ export class World {
   readonly s3: S3Access;
   readonly fileCommands: CommandAccess;
   readonly conditions = new Conditions(this.nowMs);
+  readonly versions = new Versions(this.nowMs);
   readonly violations: Violation[] = [];
   readonly calls = { succeeded: 0, failed: 0 };
   contents = new Contents(new Map(FILES.flatMap((file, i) => [...treeWith(file, i + 1)])), this.nowMs);
@@ -61,7 +63,7 @@ export class World {
     const mount = (name: string, buffers: boolean): MountAccess => new MountAccess(name, programs, join(dir, name), buffers);
     this.mounts = [mount('mount', false), mount('asyncMount', true)];
     this.library = new ProgramAccess('library', programs, ['library', checkout]);
-    this.s3 = new S3Access(programs, configuration.hasDisks ? this.host.service : undefined);
+    this.s3 = new S3Access(programs, this.versions, configuration.hasDisks ? this.host.service : undefined);
     this.fileCommands = new CommandAccess(programs);
     this.needsUpgrade = configuration.isPoolOld;
   }
@@ -99,6 +101,7 @@ export class World {
       await create(file.path, bytesOf(file, i + 1));
     }
     await create(LOCK_FILE, new Uint8Array(0));
+    if (this.configuration.hasVersions) await this.s3.bucket('home').setStatus('Enabled');
   }
 
   /** Connects `pool`, unless it is connected. */

@@ -1,8 +1,10 @@
+import type { S3Version } from '../../src/s3_versions.js';
 import { Coverage } from '../../src/thrash/coverage.js';
 import { generatePlan } from '../../src/thrash/generator.js';
 import { SERVER_FAULT, UNREADABLE_MAPPING, Conditions } from '../../src/thrash/model/conditions.js';
 import { Contents } from '../../src/thrash/model/contents.js';
 import { HOT_FILES, bytesOf, treeOf, treeWith } from '../../src/thrash/model/files.js';
+import { Versions } from '../../src/thrash/model/versions.js';
 import { OPERATIONS, operationNamed } from '../../src/thrash/operations/index.js';
 import { parseOptions } from '../../src/thrash/options.js';
 import { PLAN, shorten } from '../../src/thrash/plan.js';
@@ -116,4 +118,32 @@ it.each([
   ['--replay plan.json --seed 1', /does not apply/],
 ])('the options %s are refused', (line, message) => {
   expect(() => parseOptions(line.split(' '))).toThrow(message);
+});
+
+describe('the model of versions', () => {
+  const listing = (...ids: string[]) => ids.map((id) => ({ key: 'k', id }) as S3Version);
+  let [versions, nowMs] = [new Versions(() => 0), 0];
+  beforeEach(() => {
+    versions = new Versions(() => ++nowMs);
+    for (const id of ['a', 'b']) versions.added('k', id);
+  });
+
+  it('refuses other bytes under an ID, a lost version, and one that has returned', () => {
+    versions.saw('k', 'a', Buffer.from('one'));
+    expect(() => versions.saw('k', 'a', Buffer.from('two'))).toThrow('other bytes');
+    expect(() => versions.settle(listing('a'))).toThrow('lost the version b');
+    versions.deleting('b')();
+    expect(() => versions.settle(listing('a', 'b'))).toThrow('has returned');
+  });
+
+  it('lets a rollback undo only what has followed its snapshot, and only in its round', () => {
+    const snapshotMs = ++nowMs;
+    versions.deleting('b')();
+    versions.added('k', 'c');
+    versions.rollingBack(snapshotMs);
+    expect(() => versions.settle(listing('b'))).toThrow('lost the version a');
+    versions.settle(listing('a', 'b'));
+    expect(() => versions.settle(listing('a'))).toThrow('lost the version b');
+    expect(() => versions.settle(listing('a', 'b', 'c'))).toThrow('has returned');
+  });
 });

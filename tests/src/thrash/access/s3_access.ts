@@ -4,6 +4,8 @@ import type { Credentials } from '@daos/s3/testing';
 
 import type { LocalService } from '../../local/local_service.js';
 import { TestGateway, type RawOptions, type RawResponse } from '../../s3.js';
+import { VersionedBucket } from '../../s3_versions.js';
+import type { Versions } from '../model/versions.js';
 import { isRunning, type Programs } from '../system/programs.js';
 import type { Access, Place, Write } from './access.js';
 
@@ -16,6 +18,7 @@ export class S3Access implements Access {
   /** With a `service`, it uses that one's gateway, and its first key. */
   constructor(
     private readonly programs: Programs,
+    private readonly versions: Versions,
     private readonly service?: LocalService,
   ) {}
 
@@ -35,6 +38,10 @@ export class S3Access implements Access {
     }
     const [child, ready] = await this.programs.serve(this.name, ['daos_s3', '--pool', 'tank', '--listen', '127.0.0.1:0']);
     this.gateway = new TestGateway(child, /http:\S+\d/.exec(ready)?.[0] ?? ready, '', this.key);
+  }
+
+  bucket(container: string): VersionedBucket {
+    return new VersionedBucket((line, options) => this.request(line, options), container);
   }
 
   /** S3 has no snapshots. */
@@ -65,6 +72,9 @@ export class S3Access implements Access {
   private async send(line: string, body?: Buffer): Promise<Buffer | undefined> {
     const response = await this.request(line, body && { body });
     if (response.code === 'NoSuchKey' && !body) return undefined;
+    const id = response.headers['x-amz-version-id'];
+    const isOfData = response.status === 200 && typeof id === 'string';
+    if (isOfData) this.versions.saw(line.replace(/^\w+ \/\w+\//, ''), id, body ?? response.body);
     if (response.status < 300) return response.body;
     throw new Error(`status ${response.status} ${response.code}: ${/<Message>(.*?)<\//s.exec(String(response.body))?.[1]}`);
   }

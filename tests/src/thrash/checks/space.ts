@@ -4,6 +4,7 @@ import { stampsIn } from '../model/files.js';
 import { Violation } from '../model/violation.js';
 import type { World } from '../world.js';
 import { tidy } from './data.js';
+import { deleteAllVersions } from './versions.js';
 
 /** Until then, the checker may find the unlinked files of a dead client. */
 const EXPIRY_MS_MAX = 60_000;
@@ -17,6 +18,7 @@ export async function checkSpaceReturns(world: World): Promise<void> {
   world.snapshots = [];
   world.standby = undefined;
   await tidy(world);
+  await deleteAllVersions(world);
   await world.library.call('removeAll', []);
   const expectEmpty = async (): Promise<void> => {
     const { tiers, totalTargets } = await world.servers.pool();

@@ -25,6 +25,8 @@ export const FILES: readonly ModelFile[] = [
   ...[...SIZES, ...SIZES, ...SIZES].map((bytes, i) => ({ path: `cold${i}/file`, bytes })),
   ...SAMPLES,
 ];
+/** Only S3 changes these, so all their versions are known. */
+export const VERSIONED_FILES: readonly ModelFile[] = [2000, 2000, 400_000].map((bytes, i) => ({ path: `kept/${i}/file`, bytes }));
 export const LOCK_FILE = 'lock';
 
 export function bytesOf({ bytes }: ModelFile, stamp: number): Buffer {

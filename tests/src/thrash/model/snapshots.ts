@@ -3,6 +3,8 @@ import { Violation } from './violation.js';
 
 export interface Snapshot {
   readonly name: string;
+  /** It has all that was stored before this time. */
+  readonly startMs: number;
   /** What it held when it was first read. */
   readonly files: Tree;
 }

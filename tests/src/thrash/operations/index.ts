@@ -22,9 +22,10 @@ import { dataSet } from './users/data_set.js';
 import { interfaces } from './users/interfaces.js';
 import { lock } from './users/lock.js';
 import { openFile } from './users/open_file.js';
+import { versions } from './users/versions.js';
 
 export const OPERATIONS: readonly Operation[] = [
-  ...[...interfaces, openFile, lock, dataSet],
+  ...[...interfaces, openFile, lock, dataSet, versions],
   ...[snapshot, rollback, increment, clone],
   ...[resize, ...[extend, drain, exclude, upgrade, replaceDisk, restartRank].map(ofCluster)],
   ...[...processFaults, killHost, ...[...deviceFaults, fullDisk].map(ofCluster), fullPool, tightQuota],

@@ -1,3 +1,4 @@
+import { checkCopy } from '../../checks/versions.js';
 import type { Operation } from '../operation.js';
 
 export const clone: Operation = {
@@ -7,8 +8,10 @@ export const clone: Operation = {
     const startMs = world.nowMs();
     await step.command('daos container clone --src daos://tank/home --dst daos://tank/copy');
     const endMs = world.nowMs();
-    step.afterwards = async () =>
+    step.afterwards = async () => {
       world.contents.observe({ what: 'the clone', files: await world.readTree(world.library, { container: 'copy' }), startMs, endMs });
+      await checkCopy(world, 'copy', startMs);
+    };
   },
   refused: () => [
     'daos container clone --src daos://tank/home --dst daos://tank/home',

@@ -9,7 +9,8 @@ export const rollback: Operation = {
   role: 'owner',
   isRisky: true,
   async run(world, step) {
-    const { name, files } = step.pick(world.snapshots);
+    const { name, startMs, files } = step.pick(world.snapshots);
+    world.versions.rollingBack(startMs);
     const endEffects = world.conditions.begin(SIDE_EFFECTS);
     const end = world.contents.begin(`the rollback to ${name}`, files);
     try {

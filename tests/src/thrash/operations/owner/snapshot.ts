@@ -11,7 +11,7 @@ export async function takeSnapshot(world: World, create: (name: string) => Promi
     throw new Error(`the library cannot read ${name}: ${String(cause)}`, { cause });
   });
   world.contents.observe({ what: `snapshot ${name}`, files, startMs, endMs });
-  const taken = { name, files };
+  const taken = { name, startMs, files };
   world.snapshots.push(taken);
   return taken;
 }
