@@ -6,12 +6,13 @@ import { Command, InvalidArgumentError, Option } from 'commander';
 import { isInstalled } from './measure/program.js';
 import { terminalTable } from './measure/table.js';
 import { SERVERS, type Layout } from './s3/servers.js';
-import { IN_FLIGHT, runWorkloads, warmUp, withServer } from './s3/workloads.js';
+import { IN_FLIGHT, runVersioning, runWorkloads, warmUp, withServer } from './s3/workloads.js';
 
 interface S3PerfOptions extends Layout {
   readonly servers: readonly string[];
   readonly small: number;
   readonly large: number;
+  readonly versioning?: boolean;
   readonly dir: string;
   readonly json?: boolean;
 }
@@ -28,6 +29,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     .option('--targets <n>', 'number of targets of each DAOS engine; default: as daos_local', count)
     .option('--disks <n>', 'DAOS and MinIO store redundantly on this many directories', unsignedOption(InvalidArgumentError, 2))
     .option('--erasure-code', 'with --disks: DAOS uses parity, as MinIO does, instead of replicas')
+    .option('--versioning', 'instead, compare PUTs of 4 KiB in buckets without and with versioning')
     .option('-D, --dir <dir>', "directory for the servers' storage", tmpdir())
     .option('--json', 'print one JSON object per server')
     .parse([...argv])
@@ -45,6 +47,7 @@ export async function main(argv: readonly string[]): Promise<void> {
     }
     try {
       const measured = await withServer(kind, options, async (client) => {
+        if (options.versioning) return runVersioning(client, options.small);
         await warmUp(client, Math.ceil(options.small / 4));
         return runWorkloads(client, options);
       });

@@ -12,6 +12,7 @@ const BUCKET = 'bench';
 const SMALL_BYTES = 4096;
 const LARGE_BYTES = 16 << 20;
 const LISTINGS = 3;
+const TURNS = 4;
 const READY_TIMEOUT_MS = 60_000;
 
 /** By workload, with its unit. */
@@ -37,6 +38,30 @@ export async function runWorkloads(client: S3Client, { small, large }: Record<'s
     'PUT 16 MiB (MB/s)': (ofLarge.put * LARGE_BYTES) / 1e6,
     'GET 16 MiB (MB/s)': (ofLarge.get * LARGE_BYTES) / 1e6,
   };
+}
+
+/** Small objects, as new keys and again over those, without and with versioning. The buckets take turns, so both meet the same host. */
+export async function runVersioning(client: S3Client, small: number): Promise<Rates> {
+  const buckets = ['plain', 'versioned'];
+  for (const bucket of buckets) await client.send('PUT', `/${bucket}`);
+  await client.send(
+    'PUT',
+    '/versioned?versioning',
+    Buffer.from('<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>'),
+  );
+  const [data, count] = [randomBytes(SMALL_BYTES), Math.ceil(small / TURNS)];
+  const seconds = new Map<string, number>();
+  for (let turn = 0; turn <= TURNS; turn++) {
+    for (const step of ['new key', 'overwrite']) {
+      for (const bucket of buckets) {
+        const puts = await measure(count, IN_FLIGHT, (i) => client.send('PUT', `/${bucket}/${turn}/${i}`, data));
+        const name = `${step}, ${bucket} (1/s)`;
+        // The first turn compiles the code.
+        if (turn > 0) seconds.set(name, (seconds.get(name) ?? 0) + puts.seconds);
+      }
+    }
+  }
+  return Object.fromEntries([...seconds].map(([name, sum]) => [name, (count * TURNS) / sum]));
 }
 
 /** Returns requests per second. */
