@@ -136,6 +136,40 @@ describe('a transaction with a small and a large value', () => {
   });
 });
 
+describe('a transaction with values of 1 MiB', () => {
+  /** Makes the updates as a target does: each as soon as the one before is in the index. Returns how many are there before a flush ends. */
+  async function madeDuringFirstFlush(count: number): Promise<number> {
+    io.isSparse = false;
+    const updates = Array.from({ length: count }, (_, i) => ({ ...updateOf(VALUE.subarray(0, MIB)), dkey: bytes(`chunk ${i}`) }));
+    const handle = new DtxHandle({ id: { uuid, hlc: 1n }, epoch: 1n, isSolo: true, modificationCount: count });
+    handle.borrowed = [];
+    const flushEnded = gate();
+    const making = (async () => {
+      const durable = [];
+      for (const [i, update] of updates.entries()) {
+        durable.push(container().update(update, handle));
+        if (handle.madeCount === i) await handle.made(i + 1);
+      }
+      await Promise.all(durable);
+    })();
+    await until(() => io.flushes > 0, 5);
+    const made = handle.madeCount;
+    flushEnded();
+    await making;
+    return made;
+  }
+
+  it('writes eight of them beside one log record', async () => {
+    const made = await madeDuringFirstFlush(8);
+    // The flush of the first value starts at once, and the others share the next.
+    expect({ made, flushes: io.flushes, logWrites }).toEqual({ made: 8, flushes: 2, logWrites: 1 });
+  });
+
+  it('does not let other updates wait for more than that', async () => {
+    expect(await madeDuringFirstFlush(12)).toBe(8);
+  });
+});
+
 describe('an update that is still being received', () => {
   it('is written as it arrives, each byte once, and flushed once', async () => {
     const { update, intake, receive } = arriving(3 * MIB);

@@ -13,6 +13,8 @@ import { Placement, type Place } from './placement.js';
 export const ALONGSIDE_BYTES_MAX = 32 * 1024;
 /** Nor does a larger one in a stream of such, while no more than this is on its way with it. */
 const STREAM_BYTES_MAX = 4 * 1024 * 1024;
+/** The same within a transaction, whose later values cannot even be written while one waits for a flush. A mount's batch has this size. */
+const TRANSACTION_BYTES_MAX = 8 * 1024 * 1024;
 
 /** What decides how much space an update takes. */
 export type UpdateValues = Pick<VosUpdate, 'dkey' | 'iods' | 'values' | 'checksums' | 'flags' | 'intake'>;
@@ -63,7 +65,8 @@ export class UpdateSpace {
     const follows = isContinued || data.lastLargeOf === containerNo;
     data.lastLargeOf = isLarge ? containerNo : 0;
     if (!isLarge) return false;
-    return (data.pendingBytes === 0 && umem.isAwaited !== true) || (follows && data.pendingBytes + fileBytes <= STREAM_BYTES_MAX);
+    const bytesMax = isContinued ? TRANSACTION_BYTES_MAX : STREAM_BYTES_MAX;
+    return (data.pendingBytes === 0 && umem.isAwaited !== true) || (follows && data.pendingBytes + fileBytes <= bytesMax);
   }
 
   /** See `VosObjects.intake`. While other updates keep the device busy, they overlap with the reception of this one anyway. */
