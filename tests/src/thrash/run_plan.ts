@@ -13,6 +13,7 @@ import { Violation } from './model/violation.js';
 import { operationNamed } from './operations/index.js';
 import type { Plan } from './plan.js';
 import { runRound } from './round.js';
+import { earlierRelease } from './system/cluster.js';
 import { releaseBelow, requireSpace } from './system/host.js';
 import { World } from './world.js';
 
@@ -43,6 +44,8 @@ export interface RunResult {
 /** Runs a plan on a new system, for as long as that recovers: one frequent fault must not hide the others. */
 export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, signal, giveUp }: RunSettings): Promise<RunResult> {
   requireSpace(tmpdir(), whole.configuration.ranks);
+  // Within the start, a slow build would count as a hang of the system.
+  if (whole.configuration.isPoolOld) await earlierRelease();
   const world = new World(mkdtempSync(join(tmpdir(), 'daos-thrash-')), checkout, whole.configuration);
   const plan: Plan = { ...whole, rounds: [] };
   const interrupted = once(signal, 'abort');

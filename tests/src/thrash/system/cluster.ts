@@ -14,6 +14,11 @@ const EARLIER_RELEASE = '01ccceaa';
 /** Of one target. */
 const POOL_MIB = { metadata: 48, small: 96, large: 300 };
 
+/** The checkout that makes the pool of `isPoolOld`. The first call on a host builds it, which takes minutes. */
+export function earlierRelease(): Promise<string> {
+  return oldCheckout(EARLIER_RELEASE, { isBundled: true });
+}
+
 /** Servers whose ranks and devices an administrator manages with `dmg`. */
 export class Cluster implements Deployment {
   private readonly local: LocalSystem;
@@ -33,7 +38,7 @@ export class Cluster implements Deployment {
     const { local, programs } = this;
     const { ranks, targets, hasSpareRank, isPoolOld, isPoolSmall } = this.configuration;
     if (hasOwnFileSystems) for (let i = 0; i < ranks; i++) this.disks.mountFileSystem(local.folder.engineStorage(i));
-    if (isPoolOld) this.earlier = this.systemOf(await oldCheckout(EARLIER_RELEASE, { isBundled: true }), undefined);
+    if (isPoolOld) this.earlier = this.systemOf(await earlierRelease(), undefined);
     await (this.earlier ?? local).start();
     const sizes = `--scm-size=${targets * POOL_MIB.metadata}MiB --nvme-size=${targets * POOL_MIB[isPoolSmall ? 'small' : 'large']}MiB`;
     await programs.run('dmg pool destroy --force --recursive tank');
