@@ -354,6 +354,7 @@ export class LocalSystem {
       });
     }
     this.options.onStep?.(`opening pool ${POOL_LABEL}`);
+    await this.disks?.preparePool();
     await ensureContainer(this.agentDir, POOL_LABEL, CONTAINER_LABEL);
   }
 

@@ -107,6 +107,14 @@ export class DiskSystem {
     await servers.untilJoined(slots);
   }
 
+  /** Gives a new pool the class of its files, before it has a container. */
+  async preparePool(): Promise<void> {
+    const { phase, erasureCode } = this.set.membership;
+    if (phase !== 'creating' || !erasureCode) return;
+    await using daos = await reachAgent(this.host.folder.runDir);
+    await (await daos.poolConnect(POOL_LABEL, { mode: 'rw' })).setAttrs({ [FILE_CLASS_ATTRIBUTE]: ERASURE_CODE.fileClass });
+  }
+
   async markReady(): Promise<void> {
     const { set, servers } = this;
     if (set.membership.phase === 'creating') await this.completeCreation();
@@ -190,11 +198,7 @@ export class DiskSystem {
   }
 
   private async completeCreation(): Promise<void> {
-    const { set, servers, host } = this;
-    if (set.membership.erasureCode) {
-      await using daos = await reachAgent(host.folder.runDir);
-      await (await daos.poolConnect(POOL_LABEL, { mode: 'rw' })).setAttrs({ [FILE_CLASS_ATTRIBUTE]: ERASURE_CODE.fileClass });
-    }
+    const { set, servers } = this;
     using ranks = await servers.connect();
     await ranks.untilReplicated(POOL_LABEL, Math.min(set.slots.length, REPLICAS_MAX));
     const members = await Promise.all(set.slots.map(async (slot) => ({ ...set.member(slot), rank: await ranks.rankOf(slot) })));
