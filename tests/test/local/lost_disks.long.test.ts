@@ -54,7 +54,14 @@ class Writer {
 
   async wrongFiles(): Promise<string[]> {
     const wrong: string[] = [];
-    for (const [name, write] of this.files) if (!(await this.store.read(name)).equals(bytesOf(write))) wrong.push(name);
+    for (const [name, write] of this.files) {
+      const data = await this.store.read(name);
+      if (data.equals(bytesOf(write))) continue;
+      const writes = Array.from({ length: this.count }, (_, each) => each).filter((each) => bytesOf(each).equals(data));
+      wrong.push(
+        `${name} of write ${write} has ${data.length} bytes, of the writes [${writes.join()}]: ${JSON.stringify(data.toString('latin1', 0, 300))}`,
+      );
+    }
     return wrong;
   }
 
