@@ -157,12 +157,13 @@ describe('the version history', () => {
     const packages = join(await oldCheckout('01ccceaa', { isBundled: true }), 'packages');
     const program = `
       import { once } from 'node:events';
+      import { Readable } from 'node:stream';
       import { daosInit } from '${packages}/client/dist/src/index.js';
       import { dfsCheck } from '${packages}/dfs/dist/src/index.js';
       import { Keyspace } from '${packages}/dfs/dist/src/keyspace/index.js';
       const container = await (await (await daosInit()).poolConnect('tank')).contOpen('${Bucket}', { mode: 'rw' });
       const keyspace = await Keyspace.mount(container);
-      const put = () => keyspace.put('k', { uid: 0, gid: 0, gids: [0] }, { size: 1, data: Buffer.from('o'), annotation: () => Buffer.alloc(0) });
+      const put = () => keyspace.put('k', { uid: 0, gid: 0, gids: [0] }, { size: 1, data: Readable.from([Buffer.from('o')]), annotation: () => Buffer.alloc(0) });
       const report = (work) => work.then(() => 'done', (error) => error.code).then(console.log);
       await report(put());
       await once(process.stdin, 'data');
@@ -189,7 +190,8 @@ describe('the version history', () => {
     await keyspace.setVersioning('enabled');
     const put = () => keyspace.put('d/k', ROOT, { size: 1, data: Buffer.from('x'), annotation: () => Buffer.alloc(0) });
     const ids: (string | undefined)[] = [];
-    const page = { prefix: '', delimiter: '', after: '', limit: 500 };
+    // The batches of a larger page depend on how its versions happen to be spread over the targets.
+    const page = { prefix: '', delimiter: '', after: '', limit: 100 };
     const costs = async (count: number) => {
       while (ids.length < count) ids.push(await put());
       const [oldest, middle] = [ids[0], ids[count - 400]];
@@ -210,8 +212,8 @@ describe('the version history', () => {
       return found;
     };
     const few = await costs(1000);
+    expect(few).toEqual({ get: 3, getOld: 7, list: 7, listVersions: 0, resume: 0 });
     expect(await costs(10_000)).toEqual(few);
-    expect(few).toEqual({});
     expect((await versioned().list()).versions.map(({ id }) => id)).toEqual(ids.toReversed());
     await keyspace.close();
   }, 900_000);
