@@ -80,10 +80,14 @@ describe('the superblock', () => {
     expect(decodeSuperblock(values())).toEqual(superblock);
   });
 
+  it('has version 3 in a container with a version history', () => {
+    expect(decodeSuperblock(values({ DFS_SB_VERSION: Buffer.from([3, 0]) }))).toEqual(superblock);
+  });
+
   it.each([
     ['a missing one is DER_NONEXIST', values({ DFS_MAGIC: Buffer.alloc(0) }), 'NONEXIST'],
     ['another magic is DER_INVAL', values({ DFS_MAGIC: Buffer.alloc(8, 1) }), 'INVAL'],
-    ['a newer version is DER_INVAL', values({ DFS_SB_VERSION: Buffer.from([3, 0]) }), 'INVAL'],
+    ['a newer version is DER_INVAL', values({ DFS_SB_VERSION: Buffer.from([4, 0]) }), 'INVAL'],
     ['another layout is DER_INVAL', values({ DFS_LAYOUT_VERSION: Buffer.from([2, 0]) }), 'INVAL'],
   ] as const)('%s', (_name, stored, der) => {
     let thrown: unknown;
