@@ -107,13 +107,16 @@ const CODE_OF_ERRNO: Partial<Record<ErrnoName, S3ErrorCode>> = {
   ESTALE: 'ServiceUnavailable',
 };
 
+const VERSIONS_ADVICE = 'In a bucket with versioning, a deleted object keeps its space until its versions are deleted by their IDs.';
+
 export function toS3Error(error: unknown): S3Error {
   if (error instanceof S3Error) return error;
   if (error instanceof DfsError && error.cause instanceof DaosError) return toS3Error(error.cause);
   if (error instanceof DfsError) return new S3Error(CODE_OF_ERRNO[error.code] ?? 'InternalError', `${error.path}: ${error.detail}.`);
   if (!(error instanceof DaosError)) return new S3Error('InternalError', 'The gateway has failed; see its log.');
-  if (error.der === 'NOSPACE') return new S3Error('InsufficientStorage', `No space is left: ${error.detail}.`);
-  if (error.der === 'QUOTA_LIMIT') return new S3Error('QuotaExceeded', `The bucket has reached a quota: ${error.detail}.`);
+  if (error.der === 'NOSPACE') return new S3Error('InsufficientStorage', `No space is left: ${error.detail}. ${VERSIONS_ADVICE}`);
+  if (error.der === 'QUOTA_LIMIT')
+    return new S3Error('QuotaExceeded', `The bucket has reached a quota: ${error.detail}. ${VERSIONS_ADVICE}`);
   if (error.der === 'NO_PERM') return new S3Error('AccessDenied', `The gateway has no access: ${error.message}`);
   const isPermanent = ['IO', 'CSUM', 'DATA_LOSS', 'RF', 'INVAL', 'DF_INCOMPT'].includes(error.der);
   return new S3Error(isPermanent ? 'InternalError' : 'ServiceUnavailable', error.message);

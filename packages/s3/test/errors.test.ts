@@ -12,3 +12,7 @@ it.each([
   const error = new DfsError('EIO', 'put', '/key', detail, { cause: new DaosError(der, detail) });
   expect(toS3Error(error)).toMatchObject({ code, message: expect.stringContaining(detail) });
 });
+
+it.each(['NOSPACE', 'QUOTA_LIMIT'] as const)('DER_%s says that deleting an object may not be enough', (der) => {
+  expect(toS3Error(new DaosError(der, 'delete data')).message).toContain('versions are deleted');
+});
