@@ -211,6 +211,29 @@ const HTML = `<title>inert</title><script>document.title = localStorage.ran = 'r
     await ui.button('Close').click();
   });
 
+  it('undeletes a file without a copy, also behind many versions of another, and deletes a version for good', async () => {
+    for (let i = 0; i < 210; i++) await put('notes/busy', '');
+    for (const text of ['old', 'newer']) await put('notes/lost', text);
+    const idOfCurrent = async () => (await gateway.send('HEAD /projects/notes/lost')).headers['x-amz-version-id'];
+    const id = await idOfCurrent();
+    await gateway.send('DELETE /projects/notes/lost');
+    await ui.go('bucket=projects&prefix=notes/');
+    await ui.page.getByLabel('Show', { exact: true }).selectOption('Current and deleted files');
+    await ui.button('lost').click();
+    const versions = ui.page.getByRole('region', { name: 'Versions' }).getByRole('listitem');
+    await ui.button(/^Restore/, versions.nth(1)).click();
+    await ui.confirm('Restore');
+    await previews('newer');
+    expect(await idOfCurrent()).toBe(id);
+    await versions.nth(1).getByTitle('Preview').click();
+    await previews('old');
+    await ui.button('Delete version').click();
+    await ui.confirm('Delete');
+    await previews('newer');
+    expect(String((await gateway.send('GET /projects?versions&prefix=notes%2Flost')).body).match(/<VersionId>/g)).toHaveLength(1);
+    await ui.button('Close').click();
+  });
+
   it('fits the width of a phone', async () => {
     for (const year of [2025, 2026]) await put(`reports/${year}/notes.txt`, 'notes');
     for (const name of ['field notes from the second survey of the northern ridge.txt', 'readings.csv', 'stations.json'])

@@ -6,9 +6,10 @@ import { CopyField, Dialog, FormDialog, formatDate } from '../controls';
 import { versioningOf } from '../s3/buckets';
 import type { Client } from '../s3/client';
 import { nameOf } from '../s3/listing';
-import { deleteAll, downloadLink, restore, type Source } from '../s3/objects';
+import { deleteAll, downloadLink, erase, restore, type Source } from '../s3/objects';
 import { useSession } from '../session';
 import { useLoad } from '../use_load';
+import type { Copy } from './history';
 
 /** Of the links that the page uses itself. A browser requests them again to resume a download or to seek in a video. */
 export const OWN_LINK_SECONDS = 3600;
@@ -53,18 +54,23 @@ export function DeleteDialog({
   );
 }
 
-export function RestoreDialog({
-  source,
-  label,
-  onChange,
-  onClose,
-}: ChangeProps & { readonly source: Source; readonly label: string }): ReactNode {
+export function EraseDialog({ source, label, onChange, onClose }: ChangeProps & Copy): ReactNode {
+  const { client } = useSession();
+  const submit = (_: FormData, signal: AbortSignal): Promise<void> => reporting(erase(client, source, signal), onChange);
+  return (
+    <FormDialog title={`Delete a version of ${nameOf(source.key)}?`} verb="Delete" isDangerous onSubmit={submit} onClose={onClose}>
+      <p>The {label} is lost, unless a snapshot has it. That frees its space.</p>
+    </FormDialog>
+  );
+}
+
+export function RestoreDialog({ source, label, markerId, onChange, onClose }: ChangeProps & Copy): ReactNode {
   const { client } = useSession();
   return (
     <FormDialog
       title={`Restore ${nameOf(source.key)}?`}
       verb="Restore"
-      onSubmit={(_, signal) => reporting(restore(client, source, signal), onChange)}
+      onSubmit={(_, signal) => reporting(restore(client, source, markerId, signal), onChange)}
       onClose={onClose}
     >
       <p>
@@ -97,7 +103,10 @@ export function ShareDialog({ source, onClose }: { readonly source: Source; read
         </select>
       </label>
       <CopyField label="Link" value={link} />
-      <p className="muted">Anyone who has the link can download the file until {formatDate(endMs)}, unless your key is revoked earlier.</p>
+      <p className="muted">
+        Anyone who has the link can download the file until {formatDate(endMs)}, unless your key is revoked earlier.
+        {(source.versionId ?? source.snapshot) === undefined && ' If the file is replaced, they get the new one.'}
+      </p>
     </Dialog>
   );
 }

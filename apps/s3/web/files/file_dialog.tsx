@@ -7,7 +7,7 @@ import { nameOf } from '../s3/listing';
 import { detailsOf, type Source } from '../s3/objects';
 import { useSession } from '../session';
 import { useLoad } from '../use_load';
-import { DeleteDialog, RestoreDialog, ShareDialog, download } from './actions';
+import { DeleteDialog, EraseDialog, RestoreDialog, ShareDialog, download } from './actions';
 import { SnapshotCopies, Versions, copyIn, type Copy } from './history';
 import { Preview } from './preview';
 
@@ -26,7 +26,7 @@ export function FileDialog({ source: opened, snapshots, onChange, onClose }: Fil
   const [shown, setShown] = useState<Copy | undefined>(
     () => snapshots.filter(({ epoch }) => epoch === opened.snapshot).map((each) => copyIn(file, each))[0],
   );
-  const [action, setAction] = useState<'share' | 'delete'>();
+  const [action, setAction] = useState<'share' | 'delete' | 'erase'>();
   const [restored, setRestored] = useState<Copy>();
   const [revision, setRevision] = useState(0);
   const source = shown?.source ?? file;
@@ -36,6 +36,10 @@ export function FileDialog({ source: opened, snapshots, onChange, onClose }: Fil
     if (isComplete) setShown(undefined);
     setRevision(revision + 1);
     onChange();
+  };
+  const onErased = (isComplete: boolean): void => {
+    if (isComplete) setAction(undefined);
+    onRestored(isComplete);
   };
   const onDeleted = (isComplete: boolean): void => {
     onChange();
@@ -53,6 +57,11 @@ export function FileDialog({ source: opened, snapshots, onChange, onClose }: Fil
             {!shown && onRestore && (
               <button type="button" className="bad toned" onClick={() => setAction('delete')}>
                 Delete
+              </button>
+            )}
+            {shown?.source.versionId !== undefined && onRestore && (
+              <button type="button" className="bad toned" onClick={() => setAction('erase')}>
+                Delete version
               </button>
             )}
             <button type="button" onClick={() => setAction('share')}>
@@ -83,6 +92,7 @@ export function FileDialog({ source: opened, snapshots, onChange, onClose }: Fil
       <SnapshotCopies key={`of ${snapshots.length}`} snapshots={snapshots} {...history} />
       {action === 'share' && <ShareDialog source={source} onClose={() => setAction(undefined)} />}
       {action === 'delete' && <DeleteDialog bucket={bucket} keys={[key]} onChange={onDeleted} onClose={() => setAction(undefined)} />}
+      {action === 'erase' && shown && <EraseDialog {...shown} onChange={onErased} onClose={() => setAction(undefined)} />}
       {restored && <RestoreDialog {...restored} onChange={onRestored} onClose={() => setRestored(undefined)} />}
     </Dialog>
   );

@@ -4,8 +4,7 @@ import type { ReactNode } from 'react';
 
 import { Failure, formatExactDate } from '../controls';
 import type { Snapshot } from '../s3/buckets';
-import { S3Error } from '../s3/client';
-import { detailsOf, versionsOf, type Details, type Source, type Version } from '../s3/objects';
+import { detailsOf, unlessDenied, versionsOf, type Details, type Source, type Version } from '../s3/objects';
 import { useSession } from '../session';
 import { usePages } from '../use_load';
 
@@ -17,6 +16,8 @@ export interface Copy {
   readonly source: Source;
   /** Follows "the". */
   readonly label: string;
+  /** Of the delete marker that alone keeps it from being the current file. */
+  readonly markerId?: string | undefined;
 }
 
 interface HistoryProps {
@@ -36,10 +37,11 @@ export function Versions(props: HistoryProps): ReactNode {
   const { items, ...pages } = usePages<Version, string>((after, signal) => versionsOf(client, props.file, after, signal));
   return (
     <List title="Versions" isEmpty={items.length === 0} emptyText="The file has no versions." moreText="Show older versions" {...pages}>
-      {items.map(({ versionId, isLatest, isDeleted, size = 0, modifiedMs = 0 }) => {
+      {items.map(({ versionId, isLatest, isDeleted, size = 0, modifiedMs = 0 }, i) => {
         const time = formatExactDate(modifiedMs);
         if (!isDeleted) {
-          const copy = isLatest ? undefined : { source: { ...props.file, versionId }, label: `version of ${time}` };
+          const markerId = i === 1 && items[0]?.isDeleted ? items[0].versionId : undefined;
+          const copy = isLatest ? undefined : { source: { ...props.file, versionId }, label: `version of ${time}`, markerId };
           return <Item key={versionId} {...props} copy={copy} time={time} note={formatBytes(size)} />;
         }
         return (
@@ -80,11 +82,6 @@ export function SnapshotCopies({ snapshots, ...props }: HistoryProps & { readonl
       })}
     </List>
   );
-}
-
-function unlessDenied(error: unknown): undefined {
-  if (!(error instanceof S3Error && error.status === 403)) throw error;
-  return undefined;
 }
 
 interface ListProps extends Omit<ReturnType<typeof usePages>, 'items'> {

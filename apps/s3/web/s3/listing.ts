@@ -35,8 +35,21 @@ export const snapshotOf = ({ view }: Place): string | undefined => (view === '' 
 
 /** One page of a directory: its subdirectories, then its files. */
 export async function listPage(client: Client, place: Place, cursor: string | undefined, signal: AbortSignal): Promise<Page> {
+  const entries: Entry[] = [];
+  let next = cursor;
+  // Older versions count against the limit of a response, and are not shown.
+  do {
+    const part = await listPart(client, place, next, PAGE_ENTRIES - entries.length, signal);
+    entries.push(...part.entries);
+    next = part.next;
+  } while (place.view === WITH_DELETED && next !== undefined && entries.length < PAGE_ENTRIES);
+  const isFile = ({ key }: Entry): number => Number(!key.endsWith('/'));
+  return { entries: entries.sort((a, b) => isFile(a) - isFile(b)), next };
+}
+
+async function listPart(client: Client, place: Place, cursor: string | undefined, limit: number, signal: AbortSignal): Promise<Page> {
   const { bucket, prefix } = place;
-  const query = { prefix, delimiter: '/', 'max-keys': String(PAGE_ENTRIES), 'encoding-type': 'url', ...queryOf(place, cursor) };
+  const query = { prefix, delimiter: '/', 'max-keys': String(limit), 'encoding-type': 'url', ...queryOf(place, cursor) };
   const root = await client.xml('GET', { bucket, query, signal });
   const directories = childrenOf(root, 'CommonPrefixes').map((each) => ({ key: decodedOf(each, 'Prefix') ?? '' }));
   const files = childrenOf(root, 'Contents', 'Version', 'DeleteMarker')

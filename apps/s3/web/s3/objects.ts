@@ -77,9 +77,22 @@ export async function versionsOf(
   return { items, next: hasMore ? textOf(root, 'NextVersionIdMarker') : undefined };
 }
 
-/** Makes a version, or the file of a snapshot, the current one. The gateway copies the data. */
-export async function restore(client: Client, source: Source, signal: AbortSignal): Promise<void> {
+/** Removes a version or a delete marker for good. */
+export async function erase(client: Client, source: Source, signal: AbortSignal): Promise<void> {
+  await client.send('DELETE', { ...resourceOf(source), signal });
+}
+
+/**
+ * Makes a version, or the file of a snapshot, the current one. If only the marker `markerId` hides it, removing that needs no space, and
+ * keeps the file's owner and attributes. Otherwise, or without the right to do so, the gateway copies the data.
+ */
+export async function restore(client: Client, source: Source, markerId: string | undefined, signal: AbortSignal): Promise<void> {
   const { bucket, key, versionId = '', snapshot } = source;
+  if (markerId !== undefined) {
+    await erase(client, { bucket, key, versionId: markerId }, signal).catch(unlessDenied);
+    const current = await client.send('HEAD', { bucket, key, signal }).catch(() => undefined);
+    if (current?.getResponseHeader('x-amz-version-id') === versionId) return;
+  }
   if (snapshot !== undefined) return void (await client.send('PUT', resourceOf(source)));
   const headers = { 'x-amz-copy-source': `${pathOf(source)}?versionId=${uriEncode(versionId)}` };
   const details = await detailsOf(client, source, signal);
@@ -89,6 +102,11 @@ export async function restore(client: Client, source: Source, signal: AbortSigna
     const root = await client.xml('PUT', { ...request, headers: { ...headers, 'x-amz-copy-source-range': `bytes=${start}-${end - 1}` } });
     return textOf(root, 'ETag') ?? '';
   });
+}
+
+export function unlessDenied(error: unknown): undefined {
+  if (!(error instanceof S3Error && error.status === 403)) throw error;
+  return undefined;
 }
 
 /** Deletes files, and directories with all that is in them. It stops at the first batch that has a failure. */
