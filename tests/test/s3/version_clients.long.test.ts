@@ -103,7 +103,8 @@ describe('with versioning', () => {
             await both(what, (one) => one.send(`PUT ${key}`, { body: `text ${i}`, headers: latest?.isMarker ? {} : headers }));
           } else if (action === 'get') await both(what, (one) => one.send(`GET ${key}`));
           else if (action === 'getOld') await both(what, (one) => one.send(`GET ${named(one)}`));
-          else if (action === 'purge') {
+          // MinIO cannot remove a null marker: it makes that the latest version.
+          else if (action === 'purge' && !(version?.isMarker && version.id === 0)) {
             // While it is suspended, MinIO does not always say that the version was a marker.
             const unknown = status === 'Suspended' && { isMarker: undefined };
             await both(what, async (one) => ({ ...(await one.send(`DELETE ${named(one)}`)), ...unknown }));

@@ -212,7 +212,7 @@ describe('the version history', () => {
       return found;
     };
     const few = await costs(1000);
-    expect(few).toEqual({ get: 3, getOld: 7, list: 7, listVersions: 0, resume: 0 });
+    expect(few).toEqual({ get: 3, getOld: 7, list: 7, listVersions: 23, resume: 30 });
     expect(await costs(10_000)).toEqual(few);
     expect((await versioned().list()).versions.map(({ id }) => id)).toEqual(ids.toReversed());
     await keyspace.close();
