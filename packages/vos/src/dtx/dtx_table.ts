@@ -11,7 +11,7 @@ import type { ActiveRows } from './active_rows.js';
 import type { CommittedRows } from './committed_rows.js';
 import { dtxIdEquals, dtxIdText, type DtxId } from './dtx_id.js';
 import { DtxHolds } from './dtx_holds.js';
-import { DTX_REFRESH_MAX, type DtxHandle, type DtxPart } from './handle.js';
+import { DTX_REFRESH_MAX, nameOfObject, type DtxHandle, type DtxPart } from './handle.js';
 import { OwnerNumbers } from './owner_numbers.js';
 import { DtxView, type Intent, type OpenTransactions } from './view.js';
 import { WrittenRecords } from './written_records.js';
@@ -108,7 +108,7 @@ export class DtxTable implements OpenTransactions {
   }
 
   /**
-   * A modification begins; its minor epoch is the handle's `opSeq` from here on. DER_TX_RESTART when its epoch is
+   * A modification begins. DER_TX_RESTART when its epoch is
    * too old, DER_ALREADY when the transaction was committed, DER_TX_ID_REUSED, DER_INPROGRESS or DER_MISC when the id is taken, DER_INPROGRESS when too many are open.
    * What `checkOpen` throws.
    */
@@ -479,10 +479,6 @@ export class DtxTable implements OpenTransactions {
     this.ids.remove(intKeyOf(dtx.id.hlc), dtx);
     assert(this.owners.size > 0 || this.holds.isEmpty, 'no lock outlives the transactions');
   }
-}
-
-function nameOfObject({ oid: { hi, lo }, shard }: UnitOid): string {
-  return `${hi}.${lo}.${shard}`;
 }
 
 function nameOfKey(key: Uint8Array): string {

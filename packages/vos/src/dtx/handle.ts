@@ -67,7 +67,7 @@ export interface DtxParams {
 
 /**
  * One server's side of a transaction, passed to each of its operations. Life: made → its modifications, each with the
- * next minor epoch → prepared with the last one → committed or aborted through the container, perhaps much later and
+ * next minor epoch of its object → prepared with the last one → committed or aborted through the container, perhaps much later and
  * by its id alone.
  */
 export class DtxHandle {
@@ -109,6 +109,8 @@ export class DtxHandle {
   borrowed: Promise<unknown>[] | undefined;
   /** Of a solo one: what its last modification makes readers see. */
   written: WrittenPart[] | undefined;
+  /** The last minor epoch of each object. */
+  private minors: Map<string, number> | undefined;
   private waiters: { readonly count: number; readonly resolve: () => void }[] | undefined;
 
   /** DER_INVAL for a bound below the epoch or a negative count. */
@@ -140,6 +142,18 @@ export class DtxHandle {
     if (this.isSolo && this.isReal && this.isWide && this.opSeq === 0) this.unheld = [];
   }
 
+  /**
+   * The minor epoch of a modification that has begun. Only modifications of the same object count, because replicas differ in their other
+   * objects and in the reads that they check. A migration merges their logs, and a punch with a higher number would hide the values after it.
+   */
+  nextMinor(oid: UnitOid): number {
+    if (this.modificationCount === 1) return this.opSeq;
+    const name = nameOfObject(oid);
+    const minor = ((this.minors ??= new Map<string, number>()).get(name) ?? 0) + 1;
+    this.minors.set(name, minor);
+    return minor;
+  }
+
   /** Resolves when `count` modifications are made, which is before they are durable; never if one is refused. */
   made(count = this.modificationCount): Promise<void> {
     if (this.madeCount >= count) return Promise.resolve();
@@ -167,4 +181,8 @@ export class DtxHandle {
   get isComplete(): boolean {
     return this.madeCount >= this.modificationCount;
   }
+}
+
+export function nameOfObject({ oid: { hi, lo }, shard }: UnitOid): string {
+  return `${hi}.${lo}.${shard}`;
 }

@@ -61,7 +61,7 @@ export class Punch {
     const { space, umem } = this.container.store;
     space.checkPunch(SPACE_PER_UPDATE_BYTES * (1 + (akeys?.length ?? 0)));
     const isReplay = (flags & VosFlag.REPLAY_PUNCH) !== 0;
-    this.scope.begin(epoch, handle, isReplay);
+    this.scope.begin(request.oid, epoch, handle, isReplay);
     try {
       this.scope.checkFree(request.oid, dkey);
       if (handle?.isWide) this.scope.checkNewest({ oid: request.oid, flavours, iods: akeys?.map(wholeAkey) ?? [], dkey });

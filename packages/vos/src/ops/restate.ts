@@ -33,7 +33,7 @@ export async function restateArray(container: Container, request: VosRestate, ha
   const space = new UpdateSpace(store);
   const update: VosUpdate = { oid, flavours, epoch: handle.epoch, flags: VosFlag.REBUILD, dkey, iods, values };
   const scope = new WriteScope(container, Intent.UPDATE);
-  scope.begin(handle.epoch, handle);
+  scope.begin(oid, handle.epoch, handle);
   const apply = (places: readonly Place[]): void => {
     container.checkOpen();
     const path = arrayOf(container, request);

@@ -78,7 +78,7 @@ export class Update {
 
   /** With `borrowed` also a large update goes beside the log. */
   private runChecked(request: VosUpdate, handle: DtxHandle | undefined, fileBytes: number, borrowed?: Promise<unknown>[]): Promise<void> {
-    this.scope.begin(request.epoch, handle);
+    this.scope.begin(request.oid, request.epoch, handle);
     try {
       this.check(request);
       const placement = fileBytes > 0 ? this.space.place(request) : undefined;
@@ -105,7 +105,7 @@ export class Update {
 
   /** Applies what an earlier release has prepared without applying it: see `staged_updates.ts`. Its values go into the index. */
   applyStaged(request: VosUpdate, handle: DtxHandle): void {
-    this.scope.begin(request.epoch, handle);
+    this.scope.begin(request.oid, request.epoch, handle);
     try {
       this.check(request);
       this.apply(request, NO_PLACES);

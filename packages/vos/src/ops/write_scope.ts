@@ -56,7 +56,7 @@ export class WriteScope {
   }
 
   /** Begins a modification. What `DtxTable.enter` throws. */
-  begin(epoch: Epoch, handle: DtxHandle | undefined, isReplay = false): void {
+  begin(oid: UnitOid, epoch: Epoch, handle: DtxHandle | undefined, isReplay = false): void {
     this.handle = handle;
     this.set = undefined;
     this.owner = 0;
@@ -72,7 +72,7 @@ export class WriteScope {
     this.view = this.target.dtx.view(this.intent, handle);
     this.epoch = handle.epoch;
     this.bound = handle.bound;
-    this.minor = isReplay ? MINOR_REPLAY : handle.opSeq;
+    this.minor = isReplay ? MINOR_REPLAY : handle.nextMinor(oid);
     if (handle.id) this.set = this.target.timestampSet(handle.id);
   }
 

@@ -1,8 +1,10 @@
+import { uuidFromBytes } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
 
+import { DtxHandle, vosShardCopy, vosShardExport } from '../../src/index.js';
 import { Rig } from '../aggregate/rig.js';
-import { TestPool } from '../fixture.js';
+import { HASHED, TestPool, array, bytes, single, unitOid } from '../fixture.js';
 import { VOS_VARIABLES } from '../seed_variables.js';
 import { Copies } from './copies.js';
 
@@ -25,6 +27,40 @@ async function fill(test: TestPool, seed: number): Promise<void> {
 }
 
 describe('a copy that is filled while clients modify the object', () => {
+  it.each([
+    [2, 0],
+    [0, 2],
+  ])('keeps a dkey that a transaction has replaced, after %i other objects on the source and %i here', async (...others) => {
+    const test = await TestPool.create();
+    try {
+      const [source, copy] = [await Rig.in(test), await Rig.in(test)];
+      const [oid, epoch] = [unitOid(1), 2n];
+      const where = { oid, flavours: HASHED, flags: 0, dkey: bytes('name') };
+      const entry = (text: string) => ({
+        iods: [single(bytes('single'), 3), array(bytes('array'), 1, [0, 3n])],
+        values: [bytes(text), bytes(text)],
+      });
+      await source.container.update({ ...where, epoch: 1n, ...entry('old') });
+      for (const [i, { container }] of [source, copy].entries()) {
+        const id = { uuid: uuidFromBytes(new Uint8Array(16).fill(1)), hlc: epoch };
+        const handle = new DtxHandle({ id, epoch, modificationCount: others[i]! + 2 });
+        for (let n = 0; n < others[i]!; n++) await container.punch({ oid: unitOid(2 + n), flavours: HASHED, epoch, flags: 0 }, handle);
+        await container.punch({ ...where, epoch }, handle);
+        await container.update({ ...where, epoch, ...entry('new') }, handle);
+        await container.dtxCommit([id]);
+      }
+      await vosShardCopy(copy.container, {
+        ...{ oid, flavours: HASHED, epoch: 1n, settled: 0n },
+        read: (request) => vosShardExport(source.container, request),
+        retry: (error) => Promise.reject(error as Error),
+      });
+      expect(await copy.see(epoch)).toContain(Buffer.from('new').toString('hex'));
+      expect(await copy.see(epoch)).toBe(await source.see(epoch));
+    } finally {
+      await test.destroy();
+    }
+  });
+
   it(
     `is at last like the other one at all epochs, ${SEEDS.length} times`,
     async () => {

@@ -51,8 +51,12 @@ export class Copies {
     const epoch = ++this.epoch;
     const id = { uuid: uuidFromBytes(random.bytes(16)), hlc: epoch };
     const changes = Array.from({ length: 1 + random.below(3) }, () => this.change(epoch));
-    const make = async ({ container }: Rig): Promise<void> => {
-      const handle = new DtxHandle({ id, epoch, modificationCount: changes.length });
+    const make = async (rig: Rig): Promise<void> => {
+      const { container } = rig;
+      // Each target has its own share of the transaction's other objects.
+      const others = Number(rig === this.old ? epoch : epoch / 3n) % 3;
+      const handle = new DtxHandle({ id, epoch, modificationCount: others + changes.length });
+      for (let i = 0; i < others; i++) await container.punch({ oid: unitOid(3 + i), flavours: HASHED, epoch, flags: 0 }, handle);
       for (const change of changes) await change(container, handle);
     };
     if (await this.isRefused(make(this.old))) return;
