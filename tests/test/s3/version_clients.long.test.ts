@@ -109,9 +109,11 @@ describe('with versioning', () => {
             const unknown = status === 'Suspended' && { isMarker: undefined };
             await both(what, async (one) => ({ ...(await one.send(`DELETE ${named(one)}`)), ...unknown }));
           }
-          // Unlike S3, MinIO adds no marker where there is no current object.
-          else if (action === 'delete' && latest?.isMarker === false) await both(what, (one) => one.send(`DELETE ${key}`));
-          else if (action === 'copy' && version?.isMarker === false) {
+          // Unlike S3, MinIO adds no marker where there is no current object, and does not move an older null marker to the top.
+          else if (action === 'delete' && latest?.isMarker === false) {
+            const hasNullMarker = versions.some((one) => one.key === key && one.isMarker && one.id === 0);
+            if (status !== 'Suspended' || !hasNullMarker) await both(what, (one) => one.send(`DELETE ${key}`));
+          } else if (action === 'copy' && version?.isMarker === false) {
             const headersOf = (one: Subject) => ({
               'x-amz-copy-source': `/${one.name}/${named(one)}`,
               'x-amz-metadata-directive': 'REPLACE',

@@ -211,9 +211,12 @@ describe('the version history', () => {
       }
       return found;
     };
-    const few = await costs(1000);
-    expect(few).toEqual({ get: 3, getOld: 7, list: 7, listVersions: 23, resume: 30 });
-    expect(await costs(10_000)).toEqual(few);
+    // One fewer if the current file is stored with its entry, which depends on the free space of that target.
+    const limits = { get: 4, getOld: 8, list: 7, listVersions: 24, resume: 31 };
+    for (const count of [1000, 10_000]) {
+      const found = await costs(count);
+      expect(Object.entries(limits).filter(([name, limit]) => found[name]! > limit || found[name]! < limit - 1)).toEqual([]);
+    }
     expect((await versioned().list()).versions.map(({ id }) => id)).toEqual(ids.toReversed());
     await keyspace.close();
   }, 900_000);
