@@ -9,5 +9,6 @@ const FAILOVER_MS = 14_000 + 14_000 + 3000;
 it('a command outwaits the slowest failover of the pool service', async () => {
   const poolConnect = (id: string, { timeoutMs = Infinity }: OpOptions) =>
     timeoutMs > FAILOVER_MS ? Promise.resolve(id) : Promise.reject(new DaosError('NOTLEADER', 'there is no leader yet'));
-  await expect(connectPool({ poolConnect } as unknown as Daos, 'tank', 'ro', new AbortController().signal)).resolves.toBe('tank');
+  const daos = { poolConnect, systemInfo: () => ({ agentPath: '/nonexistent/daos_agent.sock' }) } as unknown as Daos;
+  await expect(connectPool(daos, 'tank', 'ro', new AbortController().signal)).resolves.toBe('tank');
 });
