@@ -193,7 +193,12 @@ describe('the version history', () => {
     // The batches of a larger page depend on how its versions happen to be spread over the targets.
     const page = { prefix: '', delimiter: '', after: '', limit: 100 };
     const costs = async (count: number) => {
-      while (ids.length < count) ids.push(await put());
+      while (ids.length < count) {
+        // A read takes a request per target, and only a directory's first 2,048 files share its target. A deletion renews the directory.
+        const marker = ids.length % 1000 === 0 && (await keyspace.remove('d/k', ROOT));
+        ids.push(await put());
+        if (marker) await keyspace.remove('d/k', ROOT, undefined, { versionId: marker.id });
+      }
       const [oldest, middle] = [ids[0], ids[count - 400]];
       const calls = {
         get: (own: Keyspace) => own.open('d/k', ROOT, { isWhole: true }),
@@ -206,20 +211,40 @@ describe('the version history', () => {
       for (const [name, call] of Object.entries(calls)) {
         // A new one has no leases, so its count does not depend on time.
         const own = await Keyspace.mount(await pool.contOpen(Bucket, { mode: 'ro' }));
-        found[name] = await readsOf(() => call(own));
+        found[name] = (await requestsOf(() => call(own))).length;
         await own.close();
       }
       return found;
     };
-    // One fewer if the current file is stored with its entry, which depends on the free space of that target.
-    const limits = { get: 4, getOld: 8, list: 7, listVersions: 24, resume: 31 };
-    for (const count of [1000, 10_000]) {
-      const found = await costs(count);
-      expect(Object.entries(limits).filter(([name, limit]) => found[name]! > limit || found[name]! < limit - 1)).toEqual([]);
-    }
+    for (const count of [1000, 10_000]) expect(await costs(count)).toEqual({ get: 3, getOld: 7, list: 7, listVersions: 23, resume: 30 });
     expect((await versioned().list()).versions.map(({ id }) => id)).toEqual(ids.toReversed());
     await keyspace.close();
   }, 900_000);
+
+  it.each([undefined, 'enabled'] as const)('takes one commit for each of a series of writes, with versioning %s', async (status) => {
+    const keyspace = await Keyspace.mount(await pool.contOpen(Bucket, { mode: 'rw' }));
+    if (status) await keyspace.setVersioning(status);
+    const write = async (...keys: string[]) => {
+      const costs = [];
+      for (const key of keys) {
+        const names = await requestsOf(() =>
+          keyspace.put(key, ROOT, { size: 1, data: Buffer.from('x'), annotation: () => Buffer.alloc(0) }),
+        );
+        costs.push({
+          commits: names.filter((name) => name === 'OBJ_CPD').length,
+          reads: names.filter((name) => name !== 'OBJ_CPD').length,
+        });
+      }
+      return costs;
+    };
+    await write('a', 'b', 'c');
+    const overwrites = await write('a', 'b', 'c');
+    const newKeys = await write('d', 'e', 'f');
+    // The first of a series expects the other kind.
+    expect([...overwrites, ...newKeys].map(({ commits }) => commits)).toEqual([2, 1, 1, 1, 1, 1]);
+    expect([overwrites[2]!.reads, newKeys[2]!.reads]).toEqual([status ? 4 : 1, 0]);
+    await keyspace.close();
+  });
 });
 
 /** The ETag of a file that a mount has written derives from its epoch. */
@@ -228,14 +253,14 @@ function withAnyEtag<T extends { key: string; etag: string | undefined }>(state:
 }
 
 /** The object RPCs of this process, without those for leases. */
-async function readsOf(work: () => Promise<unknown>): Promise<number> {
+async function requestsOf(work: () => Promise<unknown>): Promise<string[]> {
   const carts = Object.getPrototypeOf((pool as unknown as { dc: { system: { cart: RpcCaller } } }).dc.system.cart) as RpcCaller;
   const { call } = carts;
-  let count = 0;
+  const names: string[] = [];
   carts.call = function (...args) {
-    if (/^OBJ_(?!LEASE)/.test(args[1].name)) count++;
+    if (/^OBJ_(?!LEASE)/.test(args[1].name)) names.push(args[1].name);
     return call.apply(this, args) as never;
   };
   await work().finally(() => Object.assign(carts, { call }));
-  return count;
+  return names;
 }

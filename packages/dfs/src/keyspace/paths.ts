@@ -22,6 +22,8 @@ export class Directory {
   readonly object: DaosObject;
   readonly guard: readonly UpdateIod[];
   readonly lease: Lease | undefined;
+  /** The last name that was read for a write was in use, so the next write reads its name instead of guessing that it is free. */
+  isBeingOverwritten = false;
   private readonly fingerprint: Buffer;
 
   constructor(

@@ -77,14 +77,21 @@ export class Publisher {
 
   /**
    * Checks that the user may store the key: as for `cp`, that takes write access to an existing file, or else to the directory.
-   * With `isAssumedFree` the entry is not read. ENOTDIR or EEXIST when something of another type is in the way.
+   * ENOTDIR or EEXIST when something of another type is in the way.
    */
-  async target(walk: Walk, { path, user, condition, exposure }: Publication, isAssumedFree = false): Promise<Target> {
+  async target(walk: Walk, request: Publication): Promise<Target> {
+    return this.targetIn(walk, request, await walk.to(request.path.parents, request.user, request.path.key), false);
+  }
+
+  /** With `isAssumedFree` the entry is not read. */
+  private async targetIn(walk: Walk, request: Publication, reached: Reached, isAssumedFree: boolean): Promise<Target> {
+    const { path, user, condition, exposure } = request;
     const { key } = path;
-    const reached = await walk.to(path.parents, user, key);
     const { directory, above, missing, isBlocked } = reached;
     if (isBlocked) throw new DfsError('ENOTDIR', 'put', key, 'a component of the key exists, and is not a directory');
-    const found = missing.length > 0 || isAssumedFree ? undefined : await walk.entry(directory, path.name);
+    const isRead = missing.length === 0 && !isAssumedFree;
+    const found = isRead ? await walk.entry(directory, path.name) : undefined;
+    if (isRead) directory.isBeingOverwritten = found !== undefined;
     const isOtherKind = found !== undefined && kindOf(found) !== (path.isDirectory ? 'directory' : 'file');
     const tree = isOtherKind ? await this.removableTree(walk, { entry: found, parent: directory.entry }, user, key) : [];
     const existing = isOtherKind ? undefined : found;
@@ -171,16 +178,18 @@ export class Publisher {
   private async supersede(walk: Walk, change: Change, request: Publication, copy: Copy | undefined): Promise<Superseded> {
     const { path, user, proposedId } = request;
     const chain = await Chain.of(this.fs, walk, path);
-    const isAssumedFree = walk.mayGuess && !path.isDirectory && !chain?.isSuspended;
+    const reached = await walk.to(path.parents, user, path.key);
+    const isLikelyFree = reached.missing.length > 0 || !reached.directory.isBeingOverwritten;
+    const isAssumedFree = walk.mayGuess && isLikelyFree && !path.isDirectory && !chain?.isSuspended;
     const proposed = proposedId === undefined || chain?.isSuspended ? undefined : { address: proposedId, isNull: false };
     if (!chain || isAssumedFree) {
       return {
-        target: await this.target(walk, request, isAssumedFree),
+        target: await this.targetIn(walk, request, reached, isAssumedFree),
         stamp: chain && (proposed ?? newStamp(path.key, false)),
         isAssumedFree,
       };
     }
-    const [target] = await Promise.all([this.target(walk, request), chain.slots()]);
+    const [target] = await Promise.all([this.targetIn(walk, request, reached, false), chain.slots()]);
     const { existing, above } = target;
     const { stamp, moved } = await chain.supersede(change, { user, location: { key: path.key, above }, existing, copy });
     await chain.save(change);
