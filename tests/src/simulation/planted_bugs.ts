@@ -35,7 +35,11 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
     to: 'isLost(nowMs)) this.follow(this.hard.term, void 0,',
   },
   /** A batch of removals leaves the files' data behind. */
-  unlink: { file: 'dfs/dist/src/keyspace/batch_removal.js', from: 'await dropNamed(change, inodes);', to: '' },
+  unlink: {
+    file: 'dfs/dist/src/keyspace/removal.js',
+    from: 'await change.remove(files);',
+    to: 'for (const file of files) await change.erase(file);',
+  },
   /** Storing a pool map needs a new block. */
   reserve: {
     file: 'native/dist/src/files/reserved_file.js',

@@ -115,7 +115,10 @@ function changing({ file, from, to }: SourceChange): Plugin {
   return {
     name: `change ${file}`,
     setup(esbuild) {
+      let isApplied = false;
+      esbuild.onEnd(() => assert(isApplied, `${file} is not part of the program, or has another change`));
       esbuild.onLoad({ filter: new RegExp(`/${file}$`) }, async ({ path }) => {
+        isApplied = true;
         const text = await readFile(path, 'utf8');
         assert(text.split(from).length === 2, `"${from}" does not occur exactly once in ${file}`);
         return { contents: text.replace(from, to) };

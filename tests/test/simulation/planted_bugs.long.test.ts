@@ -1,3 +1,4 @@
+import { buildProgram } from '../../src/simulation/program.js';
 import { SEED_MS_MAX, expectToPass, simulate } from './simulate.js';
 
 /** In its case, most seeds expose a bug. The first one that does ends the run. */
@@ -25,3 +26,7 @@ it.each([
   },
   5 * SEED_MS_MAX,
 );
+
+it('refuses a bug in a file that the program lacks', async () => {
+  await expect(buildProgram({ file: 'dfs/dist/src/moved.js', from: 'a', to: 'b' })).rejects.toThrow('moved.js is not part of the program');
+});
