@@ -207,6 +207,8 @@ describe('the version history', () => {
         listVersions: (own: Keyspace) => own.listVersions(ROOT, page),
         resume: (own: Keyspace) => own.listVersions(ROOT, { ...page, after: 'd/k', afterVersion: middle }),
       };
+      // A file whose target has yet to learn the outcome of its commit costs a request of its own, which waits for that.
+      await calls.listVersions(keyspace);
       const found: Record<string, number> = {};
       for (const [name, call] of Object.entries(calls)) {
         // A new one has no leases, so its count does not depend on time.
