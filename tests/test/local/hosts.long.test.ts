@@ -102,7 +102,7 @@ const missing = machinesMissing();
       await client('rclone copyto --s3-acl public-read /tmp/in/empty new:uploads/invoice');
       expect(await get('uploads/invoice')).toMatch(/^HTTP\/1.1 403/);
       await expect(client('mc anonymous set public new/assets')).rejects.toThrow('anonymous uploads are not supported');
-      await expect(client('mc version enable new/assets')).rejects.toThrow(/not supported/);
+      expect(await client('mc version enable new/assets')).toContain('versioning is enabled');
       expect(await client('MC_HOST_r=http://reports:reports-secret@daos:9000 mc ls r')).toMatch(/^[^\n]*uploads\/\n$/);
       await server('daos_local stop');
     },
