@@ -7,6 +7,7 @@ import { dirname, join } from 'node:path';
 import { fail, rootManifest, run } from '../workspace.mjs';
 import { PACKAGES } from './contents.mjs';
 import { hasDpkg, makeDeb } from './deb.mjs';
+import { linkDuplicates } from './files.mjs';
 import { ARCHIVE_LIBDIR, makeSdkTrees } from './sdk.mjs';
 
 /** @typedef {{ to: string, quick?: boolean | undefined }} Destination `quick`: uncompressed Debian packages, and no archive beside them */
@@ -33,6 +34,7 @@ export function makePackages(programs, sdk, { to, quick }) {
     }
     const trees = sdk === undefined ? [] : makeSdkTrees(sdk, join(work, 'archive'), version, ARCHIVE_LIBDIR);
     for (const { name } of trees) cpSync(join(work, 'archive', name), join(work, TOP), COPY);
+    linkDuplicates(join(work, TOP, 'usr/lib/daos'));
     await archive(work, join(to, `${TOP}.tar.gz`));
   });
 }
