@@ -362,6 +362,22 @@ describe('a transaction', () => {
       expect(await everywhere()).toEqual(['', '', '']);
     });
 
+    it.each([
+      ['an update', 'lacks', Cond.DKEY_UPDATE, 'new'],
+      ['a punch', 'lacks', Cond.PUNCH, ''],
+      ['an insert', 'has', Cond.DKEY_INSERT, 'new'],
+    ])('ignores for the condition of %s that a second shard of its leader %s the key', async (_, has, apiFlags, expected) => {
+      const [own, filling] = [0, 1];
+      const [dkey, participants] = [Buffer.from('a'), [0, 0, own, 0, 0, filling]];
+      const values = { dkey, dkeyChecksum: undefined, checksumType: 0, checksumChunk: 0, iods: [iodOf(3)] };
+      const earlier = head({ dtiHlc: clock(), shard: has === 'has' ? filling : own });
+      await system.call(0, OBJ_UPDATE, { head: earlier, ...values }, Buffer.from('old'));
+      const input = { head: head({ dtiHlc: clock(), shard: own, apiFlags }), dkey, participants };
+      if (expected) await system.call(0, OBJ_REPLICATED_UPDATE.lead, { ...input, ...values }, Buffer.from(expected));
+      else await system.call(0, OBJ_REPLICATED_PUNCH_DKEYS.lead, input, NO_DATA);
+      expect([await get(0, 'a', own), await get(0, 'a', filling)]).toEqual([expected, expected]);
+    });
+
     it('on several replicas is made once on each, also when one did not hear of the first sending', async () => {
       const input = {
         head: head({ dtiHlc: clock() }),

@@ -24,10 +24,12 @@ export async function servePunch(target: ObjTarget, write: ObjWrite<PunchKeys & 
     unit,
     flavours,
   } = admitted;
-  const flags = dkey ? head.apiFlags : 0;
+  const conditions = dkey ? head.apiFlags : 0;
   const task: WriteTask<PunchKeys & WriteIn> = {
     make: (dtx) =>
-      inAllShards(write.shards, unit, dtx, (oid) => container.punch({ oid, flavours, epoch: dtx.epoch, flags, dkey, akeys }, dtx)),
+      inAllShards(write.shards, unit, conditions, dtx, (oid, flags) =>
+        container.punch({ oid, flavours, epoch: dtx.epoch, flags, dkey, akeys }, dtx),
+      ),
     modifies: [{ oid: unit.oid, dkey }],
     container,
     unit,

@@ -94,9 +94,9 @@ class UpdateTask implements WriteTask<ObjUpdateIn> {
   make(dtx: DtxHandle): Promise<void> {
     const { target, write, admitted, content } = this;
     const { head, dkey } = write.request.input;
-    const flags = head.apiFlags | spaceFlagsOf(head);
-    return inAllShards(write.shards, admitted.unit, dtx, (oid) =>
-      this.container.update(vosUpdateOf(target, oid, admitted.flavours, dkey, content, flags, dtx.epoch), dtx),
+    const spaceFlags = spaceFlagsOf(head);
+    return inAllShards(write.shards, admitted.unit, head.apiFlags, dtx, (oid, conditions) =>
+      this.container.update(vosUpdateOf(target, oid, admitted.flavours, dkey, content, conditions | spaceFlags, dtx.epoch), dtx),
     );
   }
 

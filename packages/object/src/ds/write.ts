@@ -269,13 +269,17 @@ function placeOf({ pool, container }: ObjHead): DtxPlace {
   return { pool, container };
 }
 
-/** Makes the same modification in each of the shards that this target holds. */
+/**
+ * Makes the same modification in each of the shards that this target holds. Only `unit`, which the request names, gets the conditions:
+ * another shard may be the destination of a rebuild, and lack the key or have a stale one.
+ */
 export function inAllShards(
   shards: readonly number[],
   unit: UnitOid,
+  conditions: number,
   dtx: DtxHandle,
-  makeIn: (oid: UnitOid) => Promise<void>,
+  makeIn: (oid: UnitOid, conditions: number) => Promise<void>,
 ): Promise<void> {
-  if (shards.length <= 1) return makeIn(unit);
-  return makeInOrder(dtx, shards, (shard) => makeIn({ ...unit, shard }));
+  if (shards.length <= 1) return makeIn(unit, conditions);
+  return makeInOrder(dtx, shards, (shard) => makeIn({ ...unit, shard }, shard === unit.shard ? conditions : 0));
 }

@@ -1,5 +1,6 @@
 import { seededRandom, type Random } from '@daos/gurt';
 import {
+  Cond,
   ContProp,
   IodType,
   ObjectType,
@@ -54,15 +55,16 @@ class Writer {
     const dkey = `w${no}.${random.below(2)}`;
     const akey = `a${random.below(2)}`;
     const roll = random.below(8);
+    const ifItExists = (flags: number) => ({ flags: known.get(`${at} ${dkey} ${akey}`) && random.below(2) === 0 ? flags : 0 });
     if (roll === 0) {
-      await dcObjPunchDkey(obj, Buffer.from(dkey));
+      await dcObjPunchDkey(obj, Buffer.from(dkey), ifItExists(Cond.PUNCH));
       for (const other of ['a0', 'a1']) known.set(`${at} ${dkey} ${other}`, '');
     } else if (roll < 3) {
-      await dcObjPunchAkeys(obj, Buffer.from(dkey), [Buffer.from(akey)]);
+      await dcObjPunchAkeys(obj, Buffer.from(dkey), [Buffer.from(akey)], ifItExists(Cond.PUNCH));
       known.set(`${at} ${dkey} ${akey}`, '');
     } else {
       const value = `${no}: ${++this.count}`;
-      await dcObjUpdate(obj, Buffer.from(dkey), [single(akey, value.length)], [Buffer.from(value)]);
+      await dcObjUpdate(obj, Buffer.from(dkey), [single(akey, value.length)], [Buffer.from(value)], ifItExists(Cond.AKEY_UPDATE));
       known.set(`${at} ${dkey} ${akey}`, value);
     }
   }
