@@ -30,10 +30,10 @@ const outcome = async (call: () => unknown) => {
   }
 };
 
-function mount(durability: Durability) {
+function mount(durability: Durability, usesLeases = true) {
   const losses: string[] = [];
   const onLoss = ({ call, path }: { call: string; path: string }) => void losses.push(`${call} ${path}`);
-  const mounted = vfsMount(dfs, { kernel: KERNEL, durability, usesLeases: true, times: TIMES, onLoss });
+  const mounted = vfsMount(dfs, { kernel: KERNEL, durability, usesLeases, times: TIMES, onLoss });
   const { vfs } = mounted;
   const open = async (name: string) => {
     const { node } = (await vfs.lookup(ROOT_ID, Buffer.from(name))) as Entry;
@@ -152,6 +152,32 @@ describe('after a rollback or an increment', () => {
     expect(await Promise.all(files.map(async ({ node }) => (await vfs.getAttributes(node)).isRemoved))).toEqual([false, true]);
     for (const { file } of files) await vfs.release(file);
     expect([await stored('a'), (await dfs.fs.orphans.list().next()).done]).toEqual(['good', true]);
+  });
+
+  it.each(['a mount', 'readOn', 'readRest'])('%s does not take a removed file for empty that returns during the read', async (reader) => {
+    // Under a lease it would know the size, and not ask for the data.
+    await using mounted = mount('close', false);
+    const [{ file: held }, file, into] = [await mounted.open('a'), await dfs.open('/a'), Buffer.alloc(10)];
+    await site.using(label, async (other) => {
+      await using own = await dfsMount(other);
+      await own.remove('/a');
+    });
+    const arrays = Object.getPrototypeOf(dfs.fs.openFileArray(file.inode, 'ro'));
+    const method = reader === 'readRest' ? 'getSize' : 'read';
+    const original = arrays[method];
+    const spy = jest.spyOn(arrays, method).mockImplementation(async function (this: unknown, ...args) {
+      spy.mockRestore();
+      const result = await original.apply(this, args);
+      await rollBack();
+      await dfs.stat('/b');
+      return result;
+    });
+    if (reader === 'readRest') expect(String(await file.readRest(0))).toBe('good');
+    else {
+      const length = await (reader === 'readOn' ? file.readOn(into, 0) : mounted.vfs.read(held, into, 0n));
+      expect(into.toString('utf8', 0, length)).toBe('good');
+    }
+    await mounted.vfs.release(held);
   });
 });
 

@@ -98,14 +98,16 @@ export class DfsFile extends DfsHandle {
    * As `read`, also when the file is removed or replaced: it is read as it was then, for as long as servers keep that. ESTALE afterwards, and when
    * somebody has written on.
    */
-  async readOn(into: Uint8Array, offset: Offset): Promise<number> {
-    const found = { hasHoles: false };
-    const length = await this.read(into, offset, () => (found.hasHoles = true));
-    if (into.length === 0 || (length > 0 && !found.hasHoles)) return length;
-    const removal = await this.removal();
-    if (removal !== undefined) return this.readBefore(removal, into, offset);
-    if (length === 0) await this.checkEnd(offset);
-    return length;
+  readOn(into: Uint8Array, offset: Offset): Promise<number> {
+    return this.inOneGeneration(async () => {
+      const found = { hasHoles: false };
+      const length = await this.read(into, offset, () => (found.hasHoles = true));
+      if (into.length === 0 || (length > 0 && !found.hasHoles)) return length;
+      const removal = await this.removal();
+      if (removal !== undefined) return this.readBefore(removal, into, offset);
+      if (length === 0) await this.checkEnd(offset);
+      return length;
+    });
   }
 
   /**
@@ -119,19 +121,21 @@ export class DfsFile extends DfsHandle {
   }
 
   /** All from `offset` on, as `readOn` finds it. */
-  async readRest(offset: number): Promise<Buffer> {
-    const content = Buffer.alloc(Math.max(0, Number(await this.size()) - offset));
-    const found = { hasHoles: false };
-    const length = await this.read(content, offset, () => (found.hasHoles = true));
-    if (length > 0 && length === content.length && !found.hasHoles) return content;
-    const removal = await this.removal();
-    if (removal !== undefined) {
-      const before = Buffer.alloc(Math.max(0, Number((await this.statBefore(removal)).size) - offset));
-      await this.readBefore(removal, before, offset);
-      return before;
-    }
-    if (length === 0 || length < content.length) await this.checkEnd(offset + content.length);
-    return content.subarray(0, length);
+  readRest(offset: number): Promise<Buffer> {
+    return this.inOneGeneration(async () => {
+      const content = Buffer.alloc(Math.max(0, Number(await this.size()) - offset));
+      const found = { hasHoles: false };
+      const length = await this.read(content, offset, () => (found.hasHoles = true));
+      if (length > 0 && length === content.length && !found.hasHoles) return content;
+      const removal = await this.removal();
+      if (removal !== undefined) {
+        const before = Buffer.alloc(Math.max(0, Number((await this.statBefore(removal)).size) - offset));
+        await this.readBefore(removal, before, offset);
+        return before;
+      }
+      if (length === 0 || length < content.length) await this.checkEnd(offset + content.length);
+      return content.subarray(0, length);
+    });
   }
 
   /** @deprecated A `Vfs` follows open files by itself. What has become of a file whose entry is gone, as far as its object tells. */
@@ -266,6 +270,16 @@ export class DfsFile extends DfsHandle {
 
   override async close(): Promise<void> {
     await Promise.all([super.close(), this.array.close()]);
+  }
+
+  /** A rollback can bring a removed file back after a read has found no data, and before it asks why. The read is then repeated. */
+  private async inOneGeneration<T>(read: () => Promise<T>): Promise<T> {
+    const { generation } = this.fs.container;
+    for (;;) {
+      const id = generation?.id;
+      const result = await read();
+      if (generation?.id === id) return result;
+    }
   }
 
   /** Epoch at which it was removed, if that is known. */

@@ -56,8 +56,11 @@ export class Data {
       if (offset === 0n && mode.fillsPages && !mode.isDirect) await this.context.ahead.visit('read', node);
       for (let reads = 1; ; reads++) {
         read.isOvertaken = false;
+        const generation = this.context.generations.current;
         const length = await this.readOnce(node, into, read, mode);
-        if (!(read.isOvertaken as boolean) || reads === READS_MAX) return length;
+        // A rollback can bring a removed file back after the read has found no data, and before it asks why.
+        if (generation?.aborted) continue;
+        if (!(read.isOvertaken as boolean) || reads >= READS_MAX) return length;
       }
     } catch (error) {
       throw isDaosError(error, 'EP_OLD') && node.absence ? this.gone(node, 'read', error) : errorOfCall(error, 'read', '');
