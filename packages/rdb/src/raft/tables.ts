@@ -18,6 +18,7 @@ export class TableEnv {
   /** Counts how often the file was opened again: what read it before is of no use then. */
   generation = 0;
   private readonly reserve: GrowthReserve;
+  private renewals: Promise<unknown> = Promise.resolve();
 
   private constructor(
     readonly file: string,
@@ -54,7 +55,10 @@ export class TableEnv {
 
   /** Sets blocks aside again, in the background, if there are any. */
   renewReserve(): void {
-    this.reserve.renew().catch((error: unknown) => log.debug(`cannot renew the space reserve of ${this.file}: ${String(error)}`));
+    const renewal = this.reserve
+      .renew()
+      .catch((error: unknown) => log.debug(`cannot renew the space reserve of ${this.file}: ${String(error)}`));
+    this.renewals = this.renewals.then(() => renewal);
   }
 
   /** Runs writes in one transaction, all or nothing. DER_NOSPACE when there is no room, DER_IO for other failures. */
@@ -70,8 +74,8 @@ export class TableEnv {
     }
   }
 
-  close(): Promise<void> {
-    return this.env.close();
+  async close(): Promise<void> {
+    await Promise.all([this.env.close(), this.renewals]);
   }
 }
 

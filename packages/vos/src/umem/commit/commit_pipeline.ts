@@ -183,6 +183,7 @@ export class CommitPipeline {
     await this.log.tail.catch(() => undefined);
     await checkpointer.underWay;
     await checkpointer.stopCompaction();
+    await room.settled();
     this.stop(new DaosError('SHUTDOWN', `index ${this.index.path} is closed`));
   }
 

@@ -110,6 +110,11 @@ export class Room {
     return (this.renewing ??= this.look().finally(() => (this.renewing = undefined)));
   }
 
+  /** Resolves when no renewal is allocating blocks. */
+  async settled(): Promise<void> {
+    await this.renewing;
+  }
+
   /** Resolves after a while, or when this is closed. */
   async pause(): Promise<void> {
     await sleep(RETRY_MS, undefined, { signal: this.closed.signal }).catch(() => undefined);

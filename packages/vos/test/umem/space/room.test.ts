@@ -1,3 +1,5 @@
+import { setTimeout as sleep } from 'node:timers/promises';
+
 import { DaosError } from '@daos/common';
 import { until } from '@daos/gurt/testing';
 
@@ -164,6 +166,21 @@ describe('an index whose disk is full', () => {
     await test.open();
     expect(test.get('kept')).toBe('yes');
   });
+});
+
+it('allocates nothing for the reserve of an index that is closed', async () => {
+  let [begun, ended] = [0, 0];
+  const renew = async () => {
+    begun++;
+    await sleep(200);
+    return void ended++;
+  };
+  test = await TestUmem.create({ reserve: { renew } });
+  await until(() => ended === 1);
+  test.put('key', 'value');
+  // Its last checkpoint renews the reserve.
+  await test.umem.close();
+  expect({ begun, ended }).toEqual({ begun: 2, ended: 2 });
 });
 
 it('counts the pages of an index in the size that they have', async () => {
