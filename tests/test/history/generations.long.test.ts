@@ -154,10 +154,18 @@ describe('after a rollback or an increment', () => {
     expect([await stored('a'), (await dfs.fs.orphans.list().next()).done]).toEqual(['good', true]);
   });
 
-  it.each(['a mount', 'readOn', 'readRest'])('%s does not take a removed file for empty that returns during the read', async (reader) => {
+  it.each([
+    ['a mount', true],
+    ['readOn', true],
+    ['readRest', true],
+    ['readOn', false],
+    ['readRest', false],
+  ])('%s does not take a removed file for empty that returns during the read (reconnect: %s)', async (reader, reconnects) => {
+    await using kept = await site.pool.contOpen(label, { mode: 'ro' });
+    await using plain = await dfsMount(kept);
     // Under a lease it would know the size, and not ask for the data.
     await using mounted = mount('close', false);
-    const [{ file: held }, file, into] = [await mounted.open('a'), await dfs.open('/a'), Buffer.alloc(10)];
+    const [{ file: held }, file, into] = [await mounted.open('a'), await (reconnects ? dfs : plain).open('/a'), Buffer.alloc(10)];
     await site.using(label, async (other) => {
       await using own = await dfsMount(other);
       await own.remove('/a');

@@ -23,6 +23,8 @@ const ACCESS_MODES: readonly FileAccess[] = ['r', 'w', 'rw'];
 const OFFSET_MAX = 2n ** 63n - 1n;
 /** Reading more could take longer than the store keeps what is overwritten meanwhile. */
 const READ_AT_ONCE_MAX = 1_048_576n;
+/** A truncation is a punch too, and a writer that keeps truncating a file must not stall its readers. */
+const READS_MAX = 4;
 /** Length of a punch that means "to the end, and set the size". */
 export const PUNCH_TO_END = 2n ** 64n - 1n;
 
@@ -54,6 +56,8 @@ export class DfsFile extends DfsHandle {
   readonly array: ArrayObject;
   /** In any other generation of the container it only reads. */
   private readonly generation = this.fs.container.generation?.signal;
+  /** The latest punch of its object after which it was found to exist. */
+  private survivedPunch: Epoch = 0n;
 
   constructor(
     fs: FileSystem,
@@ -99,7 +103,7 @@ export class DfsFile extends DfsHandle {
    * somebody has written on.
    */
   readOn(into: Uint8Array, offset: Offset): Promise<number> {
-    return this.inOneGeneration(async () => {
+    return this.betweenPunches(async () => {
       const found = { hasHoles: false };
       const length = await this.read(into, offset, () => (found.hasHoles = true));
       if (into.length === 0 || (length > 0 && !found.hasHoles)) return length;
@@ -122,7 +126,7 @@ export class DfsFile extends DfsHandle {
 
   /** All from `offset` on, as `readOn` finds it. */
   readRest(offset: number): Promise<Buffer> {
-    return this.inOneGeneration(async () => {
+    return this.betweenPunches(async () => {
       const content = Buffer.alloc(Math.max(0, Number(await this.size()) - offset));
       const found = { hasHoles: false };
       const length = await this.read(content, offset, () => (found.hasHoles = true));
@@ -272,13 +276,15 @@ export class DfsFile extends DfsHandle {
     await Promise.all([super.close(), this.array.close()]);
   }
 
-  /** A rollback can bring a removed file back after a read has found no data, and before it asks why. The read is then repeated. */
-  private async inOneGeneration<T>(read: () => Promise<T>): Promise<T> {
-    const { generation } = this.fs.container;
-    for (;;) {
-      const id = generation?.id;
+  /**
+   * A rollback can bring a removed file back after a read has found no data, and before it asks why. So a read is repeated when it learns
+   * of a punch that the file has survived.
+   */
+  private async betweenPunches<T>(read: () => Promise<T>): Promise<T> {
+    for (let reads = 1; ; reads++) {
+      const known = this.survivedPunch;
       const result = await read();
-      if (generation?.id === id) return result;
+      if (this.survivedPunch === known || reads === READS_MAX) return result;
     }
   }
 
@@ -286,7 +292,9 @@ export class DfsFile extends DfsHandle {
   private async removal(): Promise<Epoch | undefined> {
     const { punched, isPunched } = await dfsCall('stat', this.path, () => objectLife(this.array.life()));
     // earlier releases have emptied files by a punch alone
-    return isPunched && !(await this.isKnownToExist()) ? punched : undefined;
+    if (isPunched && !(await this.isKnownToExist())) return punched;
+    if (punched > this.survivedPunch) this.survivedPunch = punched;
+    return undefined;
   }
 
   /** True when its entry is found, or this client keeps it open without one. */
