@@ -9,6 +9,7 @@ import { EcSystem } from './ec/ec_system.js';
 
 const AKEY = Buffer.from('0');
 const ENTRY: Iod = { akey: AKEY, type: IodType.SINGLE, size: 18, recxs: [] };
+const EXTRA: Iod = { ...ENTRY, akey: Buffer.from('extra') };
 const LINK = { idOffset: 2, arrayAkey: AKEY, contentBytesMax: 100 };
 const NAME = Buffer.from('name');
 const LINKED = 'OBJ_FETCH_LINKED';
@@ -103,6 +104,43 @@ describe.each([
     expect(await read(holder, { epoch: tx.epoch })).toEqual([3n, 'one']);
   });
 
+  describe.each(['near', 'apart'] as const)('in a transaction that writes, with the array %s', (where) => {
+    const farChunk = (array: DcObject) => [2n, 3n, 4n, 5n].find((chunk) => array.groupOf(encodeChunk(chunk)) !== array.groupOf(FIRST_DKEY));
+    const changes = {
+      'another dkey': (holder: DcObject) => dcObjUpdate(holder, Buffer.from('other'), [ENTRY], [Buffer.alloc(18)]),
+      'the value': (holder: DcObject) => dcObjUpdate(holder, NAME, [ENTRY], [Buffer.alloc(18)]),
+      'another akey': (holder: DcObject) => dcObjUpdate(holder, NAME, [EXTRA], [Buffer.alloc(18)]),
+      'the first chunk': (_: DcObject, array: DcObject) => write(array, 'two'),
+      'another group': (_: DcObject, array: DcObject) => write(array, 'two', 0n, farChunk(array)),
+    };
+
+    it.each([
+      ['another dkey', true, 'one', 'committed'],
+      ['another akey', false, 'one', 'committed'],
+      ['another akey', true, 'one', 'TX_RESTART'],
+      ['the value', false, 'one', 'TX_RESTART'],
+      ['the first chunk', false, 'one', 'TX_RESTART'],
+      ['the first chunk', false, '', 'TX_RESTART'],
+      ['another group', false, 'one', 'TX_RESTART'],
+    ] as const)('meets a write to %s (findsOtherAkeys: %s, content "%s"): %s', async (change, findsOtherAkeys, content, outcome) => {
+      const holder = newHolder(holderClass);
+      const array = await link(holder, arrayClass, where);
+      if (content) await write(array, content);
+      await system.settled();
+      const tx = new DcTx(holder.cont);
+      const [found] = await dcObjFetchLinked(holder, [NAME], [ENTRY], { ...LINK, findsOtherAkeys }, { tx });
+      expect(found?.array?.content?.toString()).toBe(content);
+      await changes[change](holder, array);
+      await dcObjUpdate(holder, Buffer.from('result'), [ENTRY], [Buffer.alloc(18)], { tx });
+      expect(
+        await tx.commit().then(
+          () => 'committed',
+          (error: DaosError) => error.der,
+        ),
+      ).toBe(outcome);
+    });
+  });
+
   it.each(['near', 'apart'] as const)('brings a lease on the array %s, which another client recalls', async (where) => {
     const holder = newHolder(holderClass);
     const array = await link(holder, arrayClass, where);
@@ -161,6 +199,17 @@ describe.each([
     expect(calls.filter((name) => name !== 'OBJ_TGT_CPD').length).toBeLessThanOrEqual(8);
     for (const chunk of [1n, 2n, 3n, 4n]) expect((await dcObjFetch(large, encodeChunk(chunk), extent(0n, 1)))[0]?.size).toBe(0);
   });
+});
+
+it('reports whether a dkey has akeys besides those that were fetched', async () => {
+  const holder = newHolder('S1');
+  const absent = { ...ENTRY, akey: Buffer.from('absent') };
+  const isOnly = async (...iods: Iod[]) =>
+    (await dcObjFetchLinked(holder, [NAME], iods, { ...LINK, findsOtherAkeys: true }))[0]?.isOnlyAkey;
+  await link(holder, 'S1', 'near');
+  expect([await isOnly(ENTRY), await isOnly(ENTRY, absent)]).toEqual([true, true]);
+  await dcObjUpdate(holder, NAME, [EXTRA], [Buffer.alloc(18)]);
+  expect([await isOnly(ENTRY), await isOnly(ENTRY, absent), await isOnly(ENTRY, EXTRA)]).toEqual([false, false, true]);
 });
 
 it('still batches the reads of a target that has missed a probe, if no other has the data', async () => {

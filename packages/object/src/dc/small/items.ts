@@ -14,6 +14,7 @@ import { callReading } from '../read.js';
 import { ReadRoute, isHung, isReadable, leaderOf, type ReplicaRoute } from '../replicas.js';
 import type { ObjOptions } from '../retry.js';
 import { FetchReader, type ObjFetched } from '../shard_fetch.js';
+import type { TxRead } from '../tx/read_set.js';
 
 /** A dkey, or without one a whole object. */
 export interface Item {
@@ -30,6 +31,8 @@ export interface ItemsCall<Req, Rep, T> {
   readonly make: (head: ObjHead, items: ObjItem[], place: ShardPlace) => Req;
   /** It runs under the pool map by which `place` has served the item. */
   readonly decode: (obj: DcObject, reply: Rep, data: Uint8Array, place: ShardPlace) => T;
+  /** What the reply for an item depends on. Without it, nothing is read in a transaction that writes. */
+  readonly seen?: (item: Item & { readonly group: number }, reply: Rep) => TxRead[];
   readonly options: ObjOptions;
 }
 
@@ -44,14 +47,14 @@ type Batch = [Placed, ...Placed[]];
 
 /**
  * Reads items of one container with one request per leader and 128 items. An item is undefined when the caller has to read it in the usual
- * way, which handles all that is unusual: full stripes, failures, a new pool map, older engines, and transactions that write.
+ * way, which handles all that is unusual: full stripes, failures, a new pool map, and older engines.
  */
 export async function readItems<Req, Rep, T>(items: readonly Item[], call: ItemsCall<Req, Rep, T>): Promise<(T | undefined)[]> {
   const results: (T | undefined)[] = items.map(() => undefined);
   const pool = items[0]?.obj.cont.pool;
   const { tx } = call.options;
   const { level = FeatureLevel.BOUNDS } = call;
-  if (!pool || tx?.isReadOnly === false || !featuresOf(pool).has(level)) return results;
+  if (!pool || (tx?.isReadOnly === false && !call.seen) || !featuresOf(pool).has(level)) return results;
   const { version } = pool.map;
   const batches = batchesOf(items, tx ? 1 : SMALL_ITEMS_MAX);
   await forEachBounded(batches.length, async (i) => {
@@ -123,7 +126,9 @@ async function readBatch<Req, Rep, T>(
     return call.make(head, items, place);
   };
   const { rpc, options } = call;
-  const { output, data } = await callReading({ obj, group, write: false, route, rpc, flags: 0, apiFlags: 0, make, options }, () => []);
+  const seen = (output: ObjItemsOut<Rep> | undefined): TxRead[] =>
+    batch.flatMap((item, i) => (output?.items[i] === undefined ? [] : (call.seen?.(item, output.items[i]) ?? [])));
+  const { output, data } = await callReading({ obj, group, write: false, route, rpc, flags: 0, apiFlags: 0, make, options }, seen);
   // A retry may have gone to another target, which has other shards.
   if (lastShard !== place.shard || obj.cont.pool.map.version !== version) return;
   let at = 0;

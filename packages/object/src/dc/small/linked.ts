@@ -23,6 +23,7 @@ import type { ObjOptions } from '../retry.js';
 import type { LinkedGrant, LinkedGrants } from '../session/linked_grants.js';
 import { sessionTargetOf } from '../session/transport.js';
 import type { ObjFetched } from '../shard_fetch.js';
+import type { TxRead } from '../tx/read_set.js';
 import { checkFetch } from '../validate.js';
 import { wireIods } from '../wire_iod.js';
 import { readItems, valuesOf, type Item } from './items.js';
@@ -54,7 +55,7 @@ export interface SmallArray {
 
 export interface LinkedValues {
   readonly values: ObjFetched[];
-  /** The dkey is known to have only one akey. */
+  /** The dkey is known to have no akey besides those that were fetched. Engines before 0.7.0 know that only of a single one. */
   readonly isOnlyAkey: boolean;
   /** Undefined when the caller has to ask the array itself. */
   readonly array: SmallArray | undefined;
@@ -137,8 +138,18 @@ function readLinked(wanted: readonly Item[], iods: readonly Iod[], link: Link, o
       return { head, items, iods: wireIods(iods, undefined), idOffset, arrayAkey, contentBytesMax, findsOtherAkeys, instance };
     },
     decode: (holder, reply, data, place) => decode(holder, iods, link, reply, data, place),
+    seen: ({ obj, group, dkey }, { array }) => [
+      ...(dkey ? [{ obj, group, dkey, ...(!findsOtherAkeys && { iods }) }] : []),
+      ...arraySeen(obj.cont, array),
+    ],
     options,
   });
+}
+
+/** An array cannot grow beyond its first group without a change of the bound there. */
+function arraySeen(cont: DcCont, state: ObjArrayState | undefined): TxRead[] {
+  if (state?.size === undefined || !isLinkable(cont, state.oid)) return [];
+  return [{ obj: new DcObject(cont, state.oid, false), group: (soleGroupOf(cont.uuid, state.oid) as SoleGroup).group }];
 }
 
 function decode(
@@ -159,8 +170,12 @@ function decode(
 
 function linkedId(cont: DcCont, [first]: readonly ObjFetched[], idOffset: number): ObjectId | undefined {
   const oid = first && oidAt(first.data, idOffset);
-  if (!oid || objectIdType(oid) !== ObjectType.ARRAY_BYTE || soleGroupOf(cont.uuid, oid) === undefined) return undefined;
-  return objectIdClass(oid).allowedFailures >= cont.redundancyFactor ? oid : undefined;
+  return oid && isLinkable(cont, oid) ? oid : undefined;
+}
+
+function isLinkable(cont: DcCont, oid: ObjectId): boolean {
+  if (objectIdType(oid) !== ObjectType.ARRAY_BYTE || soleGroupOf(cont.uuid, oid) === undefined) return false;
+  return objectIdClass(oid).allowedFailures >= cont.redundancyFactor;
 }
 
 /** Content under a lease needs a session on the array's target. The caller opens that when it asks the array itself. */

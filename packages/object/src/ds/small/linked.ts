@@ -13,6 +13,8 @@ import { checkKey, type ObjTarget } from '../target.js';
 import { holdsAll, isSkipped, serveItems, type ItemReader } from './items.js';
 
 const LAST_EXTENT = QueryFlag.MAX | QueryFlag.DKEY | QueryFlag.RECX;
+/** Each is compared with all that were fetched. */
+const LISTED_AKEYS_MAX = 16;
 
 type Served = ObjLinked & { readonly isLeased: boolean };
 
@@ -27,8 +29,7 @@ export function serveLinked(target: ObjTarget, request: RpcRequest<ObjLinkedIn>)
   return serveItems(target, request, async (reader) => {
     const { dkey } = reader.item;
     const values = dkey ? await reader.fetch(dkey, input.iods) : [];
-    const akeys = dkey && input.findsOtherAkeys && (await serveAkeys(target, reader.request({ dkey, epochLo: 0n, limit: 2 }))).output;
-    const isOnlyAkey = akeys ? akeys.lengths.length === 1 && !akeys.next : false;
+    const isOnlyAkey = dkey && input.findsOtherAkeys ? await hasOnlyFetchedAkeys(reader, dkey, input) : false;
     try {
       let array = await (dkey ? follow(reader, input) : readArray(reader, arrayAkey));
       // Only the first read shows whether the array is here, and only one after the grant is covered by it.
@@ -44,6 +45,12 @@ export function serveLinked(target: ObjTarget, request: RpcRequest<ObjLinkedIn>)
       return { values, isOnlyAkey, array: undefined, isLeased: false };
     }
   });
+}
+
+async function hasOnlyFetchedAkeys(reader: ItemReader, dkey: Uint8Array, { iods }: ObjLinkedIn): Promise<boolean> {
+  const limit = Math.min(iods.length + 1, LISTED_AKEYS_MAX);
+  const { output, data: akeys = [] } = await serveAkeys(reader.target, reader.request({ dkey, epochLo: 0n, limit }));
+  return !output.next && akeys.length > 0 && akeys.every((akey) => iods.some((iod) => Buffer.compare(iod.akey, akey) === 0));
 }
 
 async function lease({ target, head }: ItemReader, instance: bigint): Promise<boolean> {
