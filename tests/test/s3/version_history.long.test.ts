@@ -244,7 +244,7 @@ describe('the version history', () => {
     const newKeys = await write('d', 'e', 'f');
     // The first of a series expects the other kind.
     expect([...overwrites, ...newKeys].map(({ commits }) => commits)).toEqual([2, 1, 1, 1, 1, 1]);
-    expect([overwrites[2]!.reads, newKeys[2]!.reads]).toEqual([status ? 4 : 1, 0]);
+    expect([overwrites[2]!.reads, newKeys[2]!.reads]).toEqual([status ? 2 : 1, 0]);
     await keyspace.close();
   });
 });

@@ -1,4 +1,4 @@
-import type { DaosObject } from '@daos/client';
+import type { ArrayLink, DaosObject } from '@daos/client';
 import type { ObjectId } from '@daos/common';
 
 import { entryChange, entryExpect, type WholeEntry, type Xattrs } from '../entry.js';
@@ -6,6 +6,7 @@ import { DfsError } from '../error.js';
 import { nowNs, type FileSystem } from '../file_system.js';
 import { S_IFDIR, S_IFREG, S_ISGID, S_ISUID } from '../layout.js';
 import type { Change } from '../namespace/change.js';
+import { FileLink } from '../namespace/lookup.js';
 import { Access, requireAccess, requireRemovable, type Permissions, type User } from '../rules/access.js';
 import { asParent, newEntry, type Creation, type Parent } from '../rules/new_entry.js';
 import { AnnotationOffset, decodeAnnotation, encodeAnnotation, implicitMark, type KeyInfo } from './annotation.js';
@@ -84,13 +85,13 @@ export class Publisher {
   }
 
   /** With `isAssumedFree` the entry is not read. */
-  private async targetIn(walk: Walk, request: Publication, reached: Reached, isAssumedFree: boolean): Promise<Target> {
+  private async targetIn(walk: Walk, request: Publication, reached: Reached, isAssumedFree: boolean, link?: ArrayLink): Promise<Target> {
     const { path, user, condition, exposure } = request;
     const { key } = path;
     const { directory, above, missing, isBlocked } = reached;
     if (isBlocked) throw new DfsError('ENOTDIR', 'put', key, 'a component of the key exists, and is not a directory');
     const isRead = missing.length === 0 && !isAssumedFree;
-    const found = isRead ? await walk.entry(directory, path.name) : undefined;
+    const found = isRead ? await walk.entry(directory, path.name, undefined, link) : undefined;
     if (isRead) directory.isBeingOverwritten = found !== undefined;
     const isOtherKind = found !== undefined && kindOf(found) !== (path.isDirectory ? 'directory' : 'file');
     const tree = isOtherKind ? await this.removableTree(walk, { entry: found, parent: directory.entry }, user, key) : [];
@@ -189,7 +190,7 @@ export class Publisher {
         isAssumedFree,
       };
     }
-    const [target] = await Promise.all([this.targetIn(walk, request, reached, false), chain.slots()]);
+    const [target] = await Promise.all([this.targetIn(walk, request, reached, false, FileLink.MOVE), chain.slots()]);
     const { existing, above } = target;
     const { stamp, moved } = await chain.supersede(change, { user, location: { key: path.key, above }, existing, copy });
     await chain.save(change);

@@ -32,6 +32,8 @@ export class Fields {
 export const FileLink = {
   STAT: { idOffset: InodeOffset.OID, contentBytesMax: 0 },
   CONTENT: { idOffset: InodeOffset.OID, contentBytesMax: 64 * 1024 },
+  /** For an entry that is to move with all its attributes. */
+  MOVE: { idOffset: InodeOffset.OID, contentBytesMax: 0, findsOtherAkeys: true },
 } as const;
 
 export interface LookupOptions {
@@ -44,7 +46,7 @@ export interface LookupOptions {
 
 /** An entry with the fields that were requested. As a `Link`, it is the condition that its name still leads to the same inode. */
 export interface Entry extends WholeEntry, Link {
-  /** False when it is known to have no extended attributes; see `ArrayLink.findsOtherAkeys`. */
+  /** False when it is known to have no extended attributes besides `xattrs`; see `ArrayLink.findsOtherAkeys`. */
   readonly mayHaveXattrs: boolean;
   /** A value that is no extended attribute, so that users cannot set it. */
   readonly record?: Buffer | undefined;

@@ -201,7 +201,7 @@ export class Chain {
   /** Those that go with a version. Most files have only the ones that were read with their entry. */
   private async xattrsOf({ inode, named, holder, dkey }: Entry): Promise<Xattrs> {
     if (!isFile(inode)) return new Map([...named.xattrs].filter(([name]) => FILE_FIELDS.xattrs.includes(name)));
-    const names = await entryXattrNames(holder, dkey, this.walk.tx);
+    const names = named.mayHaveXattrs ? await entryXattrNames(holder, dkey, this.walk.tx) : [];
     return names.every((name) => named.xattrs.has(name)) ? named.xattrs : entryFetchXattrs(holder, dkey, this.walk.tx);
   }
 

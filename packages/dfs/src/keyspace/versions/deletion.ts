@@ -1,5 +1,6 @@
 import type { FileSystem } from '../../file_system.js';
 import type { Change } from '../../namespace/change.js';
+import { FileLink } from '../../namespace/lookup.js';
 import { DfsError } from '../../error.js';
 import { Access, requireAccess, requireRemovable } from '../../rules/access.js';
 import { canRemove, type KeyInfo, type Location } from '../annotation.js';
@@ -67,7 +68,7 @@ export class Deleter {
     const chain = await Chain.of(this.fs, walk, path);
     if (!chain)
       return { parent: (versionId ?? NULL_VERSION) === NULL_VERSION ? await this.remover.removeOne(walk, change, deletion) : undefined };
-    const [{ entry, location, directory, hasParent }] = await Promise.all([findKey(walk, path, user), chain.slots()]);
+    const [{ entry, location, directory, hasParent }] = await Promise.all([findKey(walk, path, user, FileLink.MOVE), chain.slots()]);
     const current = await currentInfo(this.fs, location, entry, change.tx);
     const attempt = { ...deletion, walk, change, chain, location, directory, entry, current };
     const deleted = await (versionId === undefined ? this.mark(attempt, copy) : this.removeVersion(attempt, versionId));
