@@ -38,9 +38,15 @@ class WithoutMember extends DcObject {
     super(cont, oid, false);
   }
 
+  /** A group can lose a member at any time. It then spares no other, and its data is computed anyway. */
   override placesOf(group: number): readonly ShardPlace[] {
-    return super.placesOf(group).filter((place) => this.erasure?.memberAt(place) !== this.member);
+    const places = super.placesOf(group);
+    return isComplete(this, places) ? places.filter((place) => this.erasure?.memberAt(place) !== this.member) : places;
   }
+}
+
+function isComplete({ objectClass }: DcObject, places: readonly ShardPlace[]): boolean {
+  return places.filter(isReadable).length >= objectClass.groupSize;
 }
 
 interface Run {
@@ -57,13 +63,9 @@ export async function dcObjVerify(obj: DcObject, options: ObjOptions = {}): Prom
   obj.check(false);
   if (obj.erasure) {
     const { erasure, groupCount } = obj;
-    const groups = Array.from({ length: groupCount }, (_, group) => obj.placesOf(group).filter(isReadable));
-    for (let member = 0; member < erasure.stripes.cellCount; member++) {
-      // where others are missing already, data are computed anyway
-      const canMiss = groups.every((places) => places.length >= erasure.stripes.cellCount);
-      await new Comparison(obj, canMiss ? new WithoutMember(obj, member) : obj, options).run();
-      if (!canMiss) return;
-    }
+    const canSpare = Array.from({ length: groupCount }, (_, group) => obj.placesOf(group)).some((places) => isComplete(obj, places));
+    const passes = canSpare ? erasure.stripes.cellCount : 1;
+    for (let member = 0; member < passes; member++) await new Comparison(obj, new WithoutMember(obj, member), options).run();
     return;
   }
   const count = Math.max(1, ...Array.from({ length: obj.groupCount }, (_, group) => obj.placesOf(group).filter(isReadable).length));

@@ -100,6 +100,21 @@ describe('an object with erasure code', () => {
     await expect(dcObjVerify(obj)).rejects.toThrow('DER_MISMATCH');
   });
 
+  it.each([0, 1, 2])('is verified without a false loss when shard %d is excluded meanwhile', async (shard) => {
+    const obj = system.open('EC_2P1G1', 4);
+    await write(obj, 0, 'abcdefghijklmnopqrst');
+    await system.settled();
+    const { rank } = obj.placesOf(0)[shard]!;
+    let total = 0;
+    system.onCall = () => void total++;
+    await dcObjVerify(obj);
+    for (let at = 0; at < total; at += 5) {
+      let calls = 0;
+      system.onCall = () => void (calls++ === at && system.exclude(rank));
+      await expect(dcObjVerify(obj).finally(() => system.renew())).resolves.toBeUndefined();
+    }
+  });
+
   it('has single values with copies', async () => {
     const obj = system.open('EC_2P1G1', 4);
     await dcObjUpdate(obj, DKEY, [single(5)], [Buffer.from('hello')]);
