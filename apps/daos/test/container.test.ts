@@ -1,4 +1,4 @@
-import { contStatusPack } from '@daos/common';
+import { DaosError, contStatusPack } from '@daos/common';
 
 import { CONT_UUID, POOL_UUID, daos, fakeSystem } from './fake_daos.js';
 import { timeText } from '../src/container/container_info.js';
@@ -248,4 +248,14 @@ describe('objects', () => {
       'ERROR: daos: failed to retrieve layout for object 1.2: DER_INVAL(-1003): Invalid parameters\n',
     );
   });
+});
+
+it('daos container check --repair prints why the servers cannot repair an object now', async () => {
+  const object = {
+    verify: () => Promise.reject(new DaosError('MISMATCH')),
+    repair: () => Promise.reject(new DaosError('BUSY', 'object 1.0 is being rebuilt')),
+  };
+  const system = fakeSystem({ containers: [{ uuid: CONT_UUID, label: 'c1', type: 'unknown', attrs: new Map(), object }] });
+  const { code, err } = await daos(system, 'container', 'check', '--repair', 'dp', 'c1');
+  expect([code, err]).toEqual([1, expect.stringContaining('failed to check container c1: object 1.0 is being rebuilt: DER_BUSY')]);
 });

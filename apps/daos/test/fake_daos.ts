@@ -25,6 +25,8 @@ export interface FakeContainer {
   /** Without it, the servers are of a release that cannot tell. */
   readonly usage?: Awaited<ReturnType<Container['usage']>>;
   acl?: ContainerAcl;
+  /** Further methods of its objects. */
+  readonly object?: Partial<ReturnType<Container['objOpen']>>;
   /** How it was opened last. */
   opened?: ContainerOpenOptions;
 }
@@ -172,6 +174,7 @@ function metadataMethods(stored: FakeContainer): Partial<Container> {
       snapshots.push(OPEN_TIME);
       return OPEN_TIME;
     },
+    txOpenSnap: (epoch) => ({ epoch }) as ReturnType<Container['txOpenSnap']>,
     listSnapshots: async () => snapshots,
     snapshots: async () => snapshots.map((epoch) => ({ epoch, name: stored.snapshotName })),
     findSnapshot: (name) => (name === stored.snapshotName ? Promise.resolve(OPEN_TIME) : Promise.reject(missing('snapshot'))),
@@ -223,7 +226,8 @@ function fakeContainer(stored: FakeContainer): Container {
     objOpen: (oid) => {
       if (oid.hi < 1n << 32n) throw new DaosError('INVAL');
       const layout = { version: 1, className: 'S2', groups: [[{ rank: 0, target: 0 }], [{ rank: 0, target: 1 }]] };
-      return { layout: () => layout, close: async () => undefined } as unknown as ReturnType<Container['objOpen']>;
+      const close = async () => undefined;
+      return { layout: () => layout, close, [Symbol.asyncDispose]: close, ...stored.object } as unknown as ReturnType<Container['objOpen']>;
     },
     objects: async function* () {
       yield { hi: 281479271677952n, lo: 0n };

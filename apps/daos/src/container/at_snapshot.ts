@@ -57,7 +57,7 @@ export async function findSnapshot(container: Container, text: string, signal: A
   throw new Error(`snapshot ${JSON.stringify(text)} not found; "daos container list-snap" lists them`);
 }
 
-/** A rejection handler. Commands print DER_BUSY without its detail, which for a snapshot names the remedy. */
+/** A rejection handler. Commands print DER_BUSY without its detail, which for a snapshot or a repair names the remedy. */
 export function explainBusy(error: unknown): never {
   throw isDaosError(error, 'BUSY') ? new ContextError(error.detail, error) : error;
 }

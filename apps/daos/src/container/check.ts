@@ -6,7 +6,7 @@ import { forEachLimit } from '@daos/gurt';
 
 import { containerTarget, failAs } from '../session.js';
 import { withStatusLine } from '../status_line.js';
-import { atSnapshot } from './at_snapshot.js';
+import { atSnapshot, explainBusy } from './at_snapshot.js';
 
 /** Each holds up to 4 MiB of two replicas. */
 const OBJECTS_IN_FLIGHT = 8;
@@ -115,7 +115,7 @@ async function repairObject({ io, signal, options }: VerbContext, container: Con
     else if (lost === 0 && repaired === 0) io.print(`${subject}: repaired by the servers when the check read it\n`);
     return lost === 0 && problem === undefined;
   } catch (error) {
-    if (!isDaosError(error, 'CSUM', 'DATA_LOSS')) throw error;
+    if (!isDaosError(error, 'CSUM', 'DATA_LOSS')) return explainBusy(error);
     io.error(`${subject} cannot be repaired: ${describeError(error)}`);
     return false;
   }
