@@ -60,7 +60,7 @@ describe('the label of a disk', () => {
     expect(readRecord(root)).toMatchObject({ membership, places: [{ mountPoint: '/mnt/a' }, null, null], servers: [{ port: 10_001 }] });
   });
 
-  it.each(seedsOf('disk_label', 2))('is refused with any changed or missing character (seed %s)', (seed) => {
+  it.each(seedsOf('disks', 2))('is refused with any changed or missing character (seed %s)', (seed) => {
     const random = seededRandom(seed);
     for (let round = 0; round < 200; round++) {
       const index = random.below(LABEL_V1.length);

@@ -170,7 +170,7 @@ describe.each(['new', 'upgraded'])('the change log of a shard that is %s', (kind
   });
 });
 
-it.each(seedsOf('changes/undo', byTier({ quick: 1, long: 3 }), VOS_VARIABLES))(
+it.each(seedsOf('changes/model', byTier({ quick: 1, long: 3 }), VOS_VARIABLES))(
   'an undo leaves no trace, and a late repetition changes nothing: DAOS_SEED=%d',
   async (seed) => {
     const test = await TestPool.create({ nvmeBytes: 0 });
