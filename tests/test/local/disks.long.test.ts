@@ -111,6 +111,20 @@ describe('daos_local on disks', () => {
   );
 
   it(
+    'completes a replacement only when the pool service has replaced the replica of the old disk',
+    async () => {
+      // Each of three disks has a replica, and an empty pool is filled before the service turns to the lost one.
+      await start('abc', '--size=200MB');
+      await service.stop();
+      writeFileSync(join(cwd, 'a/engine/scm/superblock'), 'damaged');
+      await start('abc');
+      await succeeds('disk replace a');
+      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 1 });
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'grows from two to four, and then starts with a damaged one',
     async () => {
       await start('ab', '--size=200MB');

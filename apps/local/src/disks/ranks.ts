@@ -123,11 +123,11 @@ export class Ranks implements Disposable {
   /** Waits until both services have so many replicas. */
   untilReplicated(pool: string, count: number): Promise<void> {
     return this.until('the replicas of the services', async () => {
-      const [{ msRanks }, { serviceRanks }] = await Promise.all([
+      const [{ msRanks }, info] = await Promise.all([
         getAttachInfo(this.client, { allRanks: true }),
-        poolQuery(this.client, pool, ['rebuild'], STEP),
+        poolQuery(this.client, pool, ['rebuild', 'disabled_engines', 'dead_engines'], { ...STEP, health: true }),
       ]);
-      return Math.min(msRanks.length, serviceRanks.length) >= count;
+      return Math.min(msRanks.length, serviceReplicas(info)) >= count;
     });
   }
 
@@ -196,6 +196,14 @@ export class Ranks implements Disposable {
       await pause(REBUILD_POLL_MS, this.signal);
     }
   }
+}
+
+/** A rank with a new disk stays a member of the pool service for a while, without a replica. An absent rank is taken to have its own. */
+function serviceReplicas({ serviceRanks, health, disabledRanks, deadRanks }: PoolInfo): number {
+  if (!health) return 0;
+  const quorum = Math.floor(serviceRanks.length / 2) + 1;
+  const absent = serviceRanks.filter((rank) => disabledRanks?.has(rank) || deadRanks?.has(rank));
+  return Math.min(serviceRanks.length, quorum + health.serviceFailures + absent.length);
 }
 
 function memberIn(members: readonly SystemMember[], slot: number): SystemMember | undefined {
