@@ -6,7 +6,7 @@ import { StorageScanResp, SysMemInfo, type StorageScanReq } from '@daos/proto/ct
 import { ScmNamespace } from '@daos/proto/ctl/storage_scm';
 
 import type { ServerContext } from '../context.js';
-import { deviceCapacities } from '../harness/data_capacity.js';
+import { deviceCapacities, untilDevicesAreKnown } from '../harness/data_capacity.js';
 import type { EngineInstance } from '../harness/instance.js';
 import { localUsage } from '../system/capacity.js';
 import { RANK_NONE } from '../system/member.js';
@@ -15,6 +15,7 @@ import { RANK_NONE } from '../system/member.js';
 export async function storageScan(context: ServerContext, request: StorageScanReq): Promise<StorageScanResp> {
   const namespaces: ScmNamespace[] = [];
   const ctrlrs: NvmeController[] = [];
+  if (request.nvme?.Meta) await Promise.all(context.harness.instances.map(untilDevicesAreKnown));
   for (const instance of context.harness.instances) {
     const isFormatted = instance.storage.formatNeed() === 'none';
     if (request.scm && isFormatted) namespaces.push(await scmNamespace(context, instance, request.scm.usage));

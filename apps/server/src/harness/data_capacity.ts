@@ -2,6 +2,8 @@ import { CLUSTER_BYTES } from '@daos/bio/internal';
 import { MgmtMethod } from '@daos/drpc';
 import { NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
 
+import { faultDataPlaneNotStarted } from '../faults.js';
+import { START_WAIT_MS } from './harness.js';
 import type { EngineInstance } from './instance.js';
 import { folderCapacity, type TierCapacity } from './storage.js';
 
@@ -14,6 +16,12 @@ export interface DeviceCapacity {
   readonly targets: readonly number[];
   readonly totalBytes: bigint;
   readonly freeBytes: bigint;
+}
+
+/** A rank joins the system before its engine can list its devices. Fault 611 if that is still starting after a while. */
+export async function untilDevicesAreKnown(instance: EngineInstance): Promise<void> {
+  if (instance.state !== 'Starting' || !instance.config.data || instance.storage.dataFolders.length === 1) return;
+  if (!(await instance.waitState(['Ready', 'Stopped', 'AwaitFormat'], START_WAIT_MS))) throw faultDataPlaneNotStarted();
 }
 
 /** The working data devices that have targets, or else the faulty ones without space. Unless the tier is one directory, only a running engine knows them. */

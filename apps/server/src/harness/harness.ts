@@ -12,7 +12,7 @@ import { MountWatch } from './mounts/mount_watch.js';
 
 /** Time that engines get to finish in order before they are killed. */
 export const STOP_TIMEOUT_MS = 20_000;
-const START_WAIT_MS = 10_000;
+export const START_WAIT_MS = 10_000;
 
 export interface HarnessOptions extends Omit<InstanceOptions, 'fabricHost'> {
   /** No engine runs here. True when another server is going to answer in place of this one. */

@@ -2,7 +2,7 @@ import type { RpcTransport } from '@daos/control';
 import { unaryMethod } from '@daos/proto';
 import { StorageScanReq, StorageScanResp } from '@daos/proto/ctl/storage';
 
-import { dataCapacity, deviceCapacities } from '../harness/data_capacity.js';
+import { dataCapacity, deviceCapacities, untilDevicesAreKnown } from '../harness/data_capacity.js';
 import type { Harness } from '../harness/harness.js';
 import type { EngineInstance } from '../harness/instance.js';
 import type { TierCapacity } from '../harness/storage.js';
@@ -64,7 +64,10 @@ export async function rankUsage(
   transport: RpcTransport,
 ): Promise<RankUsage> {
   const local = harness.instances.find((instance) => instance.rank === member.rank && instance.uuid === member.uuid);
-  if (local) return localUsage(local, pools);
+  if (local) {
+    await untilDevicesAreKnown(local);
+    return localUsage(local, pools);
+  }
   const request = StorageScanReq.fromPartial({ scm: { usage: true }, nvme: { Meta: true } });
   const scan = await transport.call(member.address, STORAGE_SCAN, request, { timeoutMs: SCAN_TIMEOUT_MS });
   const mount = scan.scm?.namespaces.find((namespace) => namespace.mount?.rank === member.rank)?.mount;
