@@ -60,7 +60,7 @@ export class DtxDecider {
     const led: Led[] = [];
     const followed: { readonly dtx: OpenDtx; readonly leader: DtxParticipant }[] = [];
     const isIncomplete = ({ isWide, isCommitted, participants }: OpenDtx): boolean =>
-      isWide === true && !isCommitted && !participants.every(serves);
+      !isCommitted && !(isWide ? participants.every(serves) : participants.some(serves));
     const isUnclean = open.some(isIncomplete) && (await this.host.isUnclean(place).catch(() => undefined));
     // Under a later map, the container may be healthy just because the missing participants are back.
     const needsAll = this.host.mapVersion(place) !== version || (isUnclean ?? true);
