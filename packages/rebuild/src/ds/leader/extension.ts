@@ -3,6 +3,7 @@ import { RasId, RasSeverity, RasType, raiseRas, type Xstream } from '@daos/engin
 import { getLogger, systemClock } from '@daos/gurt';
 import {
   POOL_SYSTEM,
+  isOutAfterFailure,
   planResumption,
   rebuildRulesOf,
   type ContainerAudit,
@@ -144,8 +145,15 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
   ): Promise<void> {
     const { service, xs } = this;
     const { caller } = xs.tls(POOL_SYSTEM);
-    const spared = await service.read((tx) => service.uncleanContainers(tx));
-    await Promise.all(targets.map((of) => discardTargets(caller, service.uuid, { ...of, spared, keepsReplicas })));
+    const containers = await service.read((tx) => service.containerStates(tx).filter(({ unclean }) => unclean));
+    const discardRank = async ({ rank, targets: indices }: (typeof targets)[number]): Promise<void> => {
+      for (const target of service.map.targetsOfRank(rank).filter(({ index }) => indices.includes(index))) {
+        // A container that was set healthy without the target has given up its data, and has changed since.
+        const spared = containers.flatMap(({ uuid, healthyVersion }) => (isOutAfterFailure(target, healthyVersion) ? uuid : []));
+        await discardTargets(caller, service.uuid, { rank, targets: [target.index], spared, keepsReplicas });
+      }
+    };
+    await Promise.all(targets.map(discardRank));
   }
 
   reconcile(moments: ReadonlyMap<number, Epoch>, signal: AbortSignal, complete?: ReadonlySet<number>): Promise<ReconciledContainer[]> {
