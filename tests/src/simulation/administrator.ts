@@ -83,6 +83,12 @@ export class Administrator {
     await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
   }
 
+  async postponeRebuild(ms: number): Promise<void> {
+    await this.attempt(MgmtMethod.POOL_REBUILD_STOP, PoolRebuildStopReq, {});
+    await this.sleep(ms);
+    await this.attempt(MgmtMethod.POOL_REBUILD_START, PoolRebuildStartReq, {});
+  }
+
   /** A faulty device stays so until an administrator returns it to service. */
   async returnDevices(): Promise<void> {
     for (const rank of this.suspectDisks) await this.returnDevice(rank);

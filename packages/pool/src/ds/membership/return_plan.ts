@@ -115,7 +115,7 @@ function verdictOn(absence: Absence, targets: readonly PoolTarget[], facts: Retu
 
 /**
  * A container that was written while these targets were out has objects on stand-ins. If a stand-in has failed since, the only copies
- * are there, and reintegrating these targets first would move their place in the layout without their data.
+ * are there, and reintegrating these targets first would move their place in the layout, which rules out an automatic recovery.
  */
 function mustReturnFirst(targets: readonly PoolTarget[], { map, uncleanSince }: ReturnFacts): PoolTarget | undefined {
   const versions = uncleanSince.filter((since) => targets.some(({ failSeq }) => failSeq <= since));

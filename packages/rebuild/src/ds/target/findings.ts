@@ -1,4 +1,4 @@
-import { MapOp, Retry, STATUS_MOVING, isDaosError, objectIdClass, poolMapUpdate, type UnitOid, type Uuid } from '@daos/common';
+import { MapOp, STATUS_MOVING, objectIdClass, poolMapUpdate, type UnitOid, type Uuid } from '@daos/common';
 import { orEarlier } from '@daos/common/internal';
 import { dsContReportLoss, dsContReportTolerance } from '@daos/container/ds';
 import { poolPlacement, type Placement } from '@daos/placement';
@@ -38,21 +38,11 @@ export class Findings {
   async report(): Promise<void> {
     const { xs, settings } = this.context;
     const { pool, map } = settings;
-    for (const container of this.damaged) await this.send(() => dsContReportLoss(xs, pool, container));
+    for (const container of this.damaged) await this.context.askService(() => dsContReportLoss(xs, pool, container));
     for (const [container, failures] of this.weakened) {
-      await this.send(() => orEarlier(dsContReportTolerance(xs, { pool, container, mapVersion: map.version, failures }), () => undefined));
-    }
-  }
-
-  private async send(call: () => Promise<void>): Promise<void> {
-    const retry = this.context.patience(Retry.isLeaderless);
-    for (;;) {
-      try {
-        return await call();
-      } catch (error) {
-        if (isDaosError(error, 'NONEXIST')) return;
-        await retry(error);
-      }
+      await this.context.askService(() =>
+        orEarlier(dsContReportTolerance(xs, { pool, container, mapVersion: map.version, failures }), () => undefined),
+      );
     }
   }
 }

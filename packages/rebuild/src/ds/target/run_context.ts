@@ -80,12 +80,17 @@ export class RunContext {
 
   /** As `placeRules`, from the container's service: whether it is there at this moment. */
   async placeRulesNow(container: Uuid): Promise<PlaceRules | undefined> {
+    const found = await this.askService(() => dsContPlacement(this.xs, this.settings.pool, container));
+    return found && { faultLevel: found.redundancyLevel, cellRecords: found.cellRecords };
+  }
+
+  /** Repeats a request about a container while its service has no leader. Undefined when the container is gone. */
+  async askService<T>(request: () => Promise<T>): Promise<T | undefined> {
     const retry = this.patience(Retry.isLeaderless);
     for (;;) {
       this.checkRunning();
       try {
-        const { redundancyLevel: faultLevel, cellRecords } = await dsContPlacement(this.xs, this.settings.pool, container);
-        return { faultLevel, cellRecords };
+        return await request();
       } catch (error) {
         if (isDaosError(error, 'NONEXIST')) return undefined;
         await retry(error);

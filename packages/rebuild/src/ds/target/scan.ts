@@ -15,15 +15,15 @@ const log = getLogger('rebuild');
 export async function scanObjects(
   context: RunContext,
   visit: (container: Uuid, object: VosShardObject, rules: { readonly faultLevel: number }) => void | Promise<void>,
+  containers: readonly Uuid[] = context.child.vos.containerList(),
 ): Promise<void> {
   const {
     xs,
-    child,
     settings: { pool },
   } = context;
   const turns = xs.sched.request({ type: ReqType.MIGRATE, pool });
   try {
-    for (const container of child.vos.containerList()) {
+    for (const container of containers) {
       const rules = await context.placeRules(container);
       if (!rules) continue;
       let anchor: Uint8Array | undefined;

@@ -1,5 +1,6 @@
-import { DaosError, isDaosError } from '@daos/common';
-import { isInService } from '@daos/common/internal';
+import { DaosError, isDaosError, type PoolTarget, type UnitOid, type Uuid } from '@daos/common';
+import { isInService, isReturning, orEarlier } from '@daos/common/internal';
+import { dsContIsUnclean } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
 import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
 import { POOL_CHILDREN } from '@daos/pool/ds';
@@ -8,13 +9,14 @@ import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
 import { Findings } from './findings.js';
 import { announceList } from './list_calls.js';
-import { missingShards, standInShards } from './placement_plan.js';
+import { missingShards, standInShards, type MissingShard } from './placement_plan.js';
 import { Pull } from './pull.js';
 import { reclaim } from './reclaim.js';
 import { RunContext, type RunCounts, type RunSettings } from './run_context.js';
 import { scanObjects } from './scan.js';
 import { ShardLists, type ListedShard } from './shard_lists.js';
 import { SourceLists } from './source_lists.js';
+import { StrandedShards } from './stranded.js';
 
 export interface TargetProgress extends RunCounts {
   readonly scanned: boolean;
@@ -57,7 +59,7 @@ export class TargetRun {
 
   /** No further list will be announced. With `hasAllSources`, any target may have one without announcing it. */
   seal(hasAllSources: boolean): void {
-    if (hasAllSources) for (const { id } of this.settings.map.targetsInService()) this.sources.add(id);
+    if (hasAllSources) for (const { id } of this.settings.map.servingTargets()) this.sources.add(id);
     this.sources.seal();
   }
 
@@ -93,8 +95,9 @@ export class TargetRun {
 
   private async scan(): Promise<void> {
     const { context, lists } = this;
-    const { placement, settled, self, counts, settings } = context;
-    if (isInService(settings.map.targetOf(self.rank, self.target))) {
+    const { placement, settled, self, settings } = context;
+    const own = settings.map.targetOf(self.rank, self.target);
+    if (isInService(own)) {
       const findings = new Findings(context);
       await scanObjects(context, async (container, { oid: unit, since }, rules) => {
         findings.checkSpread(container, unit, rules);
@@ -105,16 +108,30 @@ export class TargetRun {
         // A stand-in is marked as being filled, but is the only copy of what clients wrote there.
         if (COSTLY_ASSERTS)
           assert(!shards.some(({ sources }) => sources.some(({ rebuilding }) => rebuilding)), 'a shard that is being filled is no source');
-        for (const missing of [...shards, ...standInShards(placement, settled, unit, self, rules)]) {
-          counts.found++;
-          await lists.add({ ...missing, container, unit });
-        }
+        await this.offer(container, unit, [...shards, ...standInShards(placement, settled, unit, self, rules)]);
       });
       await findings.report();
-    }
+    } else if (own && isReturning(own)) await this.offerStranded(own);
     context.checkRunning();
     this.isScanned = true;
     lists.end();
+  }
+
+  /** Of a healthy container it has only what an interrupted reintegration has left, which is outdated. */
+  private async offerStranded(own: PoolTarget): Promise<void> {
+    const { context, xs, settings } = this;
+    const stranded = new StrandedShards(context.placement, own);
+    const unclean: Uuid[] = [];
+    for (const uuid of context.child.vos.containerList())
+      if (await context.askService(() => orEarlier(dsContIsUnclean(xs, settings.pool, uuid), () => true))) unclean.push(uuid);
+    await scanObjects(context, (container, { oid }, rules) => this.offer(container, oid, stranded.of(oid, rules)), unclean);
+  }
+
+  private async offer(container: Uuid, unit: UnitOid, shards: readonly MissingShard[]): Promise<void> {
+    for (const missing of shards) {
+      this.context.counts.found++;
+      await this.lists.add({ ...missing, container, unit });
+    }
   }
 
   private fail(error: unknown): void {

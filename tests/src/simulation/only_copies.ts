@@ -1,0 +1,195 @@
+// Usage: only_copies.js SEEDS STEP...
+// Changes a pool of four ranks while some have failed that hold the only copies of objects. In the end all ranks return, and the container
+// must have exactly what was written, now and in a snapshot. A step is the name of a method of `Steps`, or that and a rank, as in `fail:1`.
+import type { Container, KvObject, Pool, Tx, daosInit } from '@daos/client';
+import type { Epoch, ObjectId } from '@daos/common';
+import { PoolRebuildStatus_State } from '@daos/proto/mgmt/pool';
+import { InvariantError, runSeeds, type Simulation } from '@daos/simulation';
+
+import { Administrator } from './administrator.js';
+import { PLAIN_SETTINGS } from './cases.js';
+import { Cluster } from './cluster.js';
+import { buildProgram } from './program.js';
+import { BRIEF, type Client } from './workloads/workload.js';
+
+const SETTINGS = { ...PLAIN_SETTINGS, ranks: 4, hasSpare: true, targets: 2 };
+const LABEL = 'plain';
+const RUN_MS_MAX = 1_800_000;
+const POLL_MS = 1000;
+const STARTED_MS = 30_000;
+const AGGREGATED_MS = 90_000;
+const CLASSES = ['S1', 'S2', 'SX'];
+const STORES = 48;
+const KEYS = 6;
+const WRITERS = 8;
+const INTERRUPTED = 'interrupted';
+
+/** What the owner of the container does and checks. */
+class Owner {
+  private readonly oids: ObjectId[] = [];
+  private generation = 0;
+  private snapshot: { readonly epoch: Epoch; readonly generation: number } | undefined;
+  /** Whether each transaction was acknowledged. */
+  private readonly transactions: boolean[] = [];
+
+  constructor(private readonly pool: Pool) {}
+
+  /** Replaces the keys of all stores by others. */
+  async write(): Promise<void> {
+    const container = await this.open();
+    while (this.oids.length < STORES)
+      this.oids.push((await container.kvCreate({ class: CLASSES[this.oids.length % CLASSES.length] ?? '' })).oid);
+    const [old, keys] = [keysOf(this.generation), keysOf(++this.generation)];
+    await Promise.all(
+      this.stores(container).flatMap((kv) => [...old.map((key) => kv.remove(key)), ...keys.map((key) => kv.put(key, key))]),
+    );
+  }
+
+  async takeSnapshot(): Promise<void> {
+    this.snapshot = { epoch: await (await this.open()).createSnapshot(), generation: this.generation };
+  }
+
+  /** Each transaction adds a key to all stores. `strike` is called while some are under way. */
+  async transact(strike: () => void): Promise<void> {
+    const container = await this.open();
+    const stores = this.stores(container);
+    const writes = Array.from({ length: WRITERS }, async () => {
+      const id = this.transactions.push(false) - 1;
+      await container.runTx((tx) => Promise.all(stores.map((kv) => kv.put(`${INTERRUPTED} ${id}`, `${INTERRUPTED} ${id}`, { tx }))), BRIEF);
+      this.transactions[id] = true;
+    });
+    await Promise.race(writes);
+    strike();
+    await Promise.allSettled(writes);
+  }
+
+  async check(): Promise<void> {
+    const { snapshot, transactions } = this;
+    const container = await this.open();
+    const stores = this.stores(container);
+    const committed: string[] = [];
+    for (const [id, isAcknowledged] of transactions.entries())
+      if (isAcknowledged || (await stores[0]?.get(`${INTERRUPTED} ${id}`))) committed.push(`${INTERRUPTED} ${id}`);
+    await expectKeys(stores, [...keysOf(this.generation), ...committed]);
+    if (snapshot) await expectKeys(stores, keysOf(snapshot.generation), container.txOpenSnap(snapshot.epoch));
+  }
+
+  private stores(container: Container): KvObject[] {
+    return this.oids.map((oid) => container.kvOpen(oid, { mode: 'rw' }));
+  }
+
+  /** Gives up the data of the ranks that are out. */
+  private async open(): Promise<Container> {
+    await (await this.pool.contOpen(LABEL, { mode: 'rw', force: true })).clearStatus({ force: true });
+    return this.pool.contOpen(LABEL, { mode: 'rw' });
+  }
+}
+
+function keysOf(generation: number): string[] {
+  return Array.from({ length: generation > 0 ? KEYS : 0 }, (_, i) => `${generation}.${i}`);
+}
+
+async function expectKeys(stores: readonly KvObject[], keys: readonly string[], tx?: Tx): Promise<void> {
+  for (const [i, kv] of stores.entries()) {
+    const found: string[] = [];
+    for await (const key of kv.keys(tx && { tx })) found.push(String(await kv.get(key, tx && { tx })));
+    if (String(found.sort()) !== String(keys.toSorted()))
+      throw new InvariantError(`store ${i}${tx ? ' in the snapshot' : ''} has [${found}] instead of [${keys}]`);
+  }
+}
+
+class Steps {
+  constructor(
+    private readonly cluster: Cluster,
+    private readonly admin: Administrator,
+    private readonly thread: Client['thread'],
+    private readonly owner: Owner,
+  ) {}
+
+  write(): Promise<void> {
+    return this.thread.run(() => this.owner.write());
+  }
+
+  snapshot(): Promise<void> {
+    return this.thread.run(() => this.owner.takeSnapshot());
+  }
+
+  aggregate(): Promise<void> {
+    return this.admin.sleep(AGGREGATED_MS);
+  }
+
+  /** As `aggregate`, before the pending rebuild. */
+  postpone(): Promise<void> {
+    return this.admin.postponeRebuild(AGGREGATED_MS);
+  }
+
+  extend(): Promise<void> {
+    return this.admin.extend(SETTINGS.ranks);
+  }
+
+  drain(rank: number): Promise<void> {
+    return this.admin.remove(rank, 'drain');
+  }
+
+  fail(rank: number): Promise<void> {
+    return this.admin.remove(rank, 'exclude');
+  }
+
+  /** It loses power during transactions, and is excluded. */
+  async crash(rank: number): Promise<void> {
+    const { simulation, servers } = this.cluster;
+    await this.thread.run(() => this.owner.transact(() => simulation.after(0, () => servers[rank]?.hold())));
+    await this.fail(rank);
+  }
+
+  start(rank: number): Promise<void> {
+    this.cluster.servers[rank]?.release();
+    return this.admin.sleep(STARTED_MS);
+  }
+
+  reintegrate(rank: number): Promise<void> {
+    return this.admin.reintegrate(rank);
+  }
+
+  async rebuild(): Promise<void> {
+    do await this.admin.sleep(POLL_MS);
+    while ((await this.admin.query()).rebuild?.state !== PoolRebuildStatus_State.DONE);
+  }
+}
+
+async function play(cluster: Cluster, words: readonly string[], refusals: string[]): Promise<void> {
+  const admin = new Administrator(cluster);
+  await admin.createPool();
+  const thread = cluster.launch(cluster.simulation.process('client', () => undefined)).main;
+  const owner = await thread.run(async () => {
+    const daos = await thread.require<{ daosInit: typeof daosInit }>('@daos/client').daosInit({ agentDir: '/run' });
+    const pool = await daos.poolConnect('tank');
+    await pool.contCreate({ label: LABEL, props: { rd_fac: '0' } });
+    return new Owner(pool);
+  });
+  const steps = new Steps(cluster, admin, thread, owner);
+  for (const [name, rank] of words.map((word) => word.split(':'))) await steps[name as keyof Steps](Number(rank));
+  const refused = refusals.length;
+  await admin.untilHealthy();
+  // The recovery repeats its commands.
+  refusals.length = refused;
+  await steps.rebuild();
+  await thread.run(() => owner.check());
+}
+
+const [seeds, ...words] = process.argv.slice(2);
+const program = await buildProgram();
+/** A refused command would leave nothing to test. */
+const refusals: string[] = [];
+const run = (simulation: Simulation<never>): Promise<void> => {
+  const cluster = new Cluster(simulation, program, SETTINGS, (line) => void (line.includes('dmg:') && refusals.push(line)));
+  return simulation.complete('the steps', RUN_MS_MAX, play(cluster, words, refusals));
+};
+await runSeeds({
+  scenario: { name: 'only copies', faults: () => [], run },
+  firstSeed: 1,
+  seeds: Number(seeds),
+  shrink: { runsMax: 0 },
+  env: {},
+});
+console.log(JSON.stringify({ refusals }));

@@ -1,0 +1,28 @@
+import { execFile } from 'node:child_process';
+import { fileURLToPath } from 'node:url';
+import { promisify } from 'node:util';
+
+const PROGRAM = fileURLToPath(new URL('../../src/simulation/only_copies.js', import.meta.url));
+const TIMEOUT_MS = 120_000;
+
+async function play(steps: string): Promise<unknown> {
+  return JSON.parse((await promisify(execFile)(process.execPath, [PROGRAM, '2', ...steps.split(' ')])).stdout);
+}
+
+describe('a container without redundancy', () => {
+  it.each([
+    ['has failed during an extension', 'write snapshot write extend fail:1 rebuild'],
+    ['has missed an extension', 'write snapshot write fail:1 rebuild extend rebuild'],
+    ['returns together with an extension', 'write snapshot write fail:1 reintegrate:1 extend'],
+    ['returns while the new rank is out', 'write snapshot write extend fail:1 rebuild fail:4 rebuild reintegrate:1 rebuild'],
+    ['returns after a rank whose data it had taken over', 'drain:2 rebuild write snapshot write fail:1 rebuild reintegrate:2 rebuild'],
+    ['returns together with such a rank', 'drain:2 rebuild write snapshot write fail:1 rebuild'],
+    ['has transactions in doubt', 'write snapshot write crash:1 rebuild extend rebuild start:1'],
+    ['has updates in doubt that only a joining rank shares', 'write snapshot extend write crash:0 start:0'],
+  ])('gets all its data back from a rank that %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }), TIMEOUT_MS);
+
+  it.each([
+    ['whose data it has given up before another failure', 'write fail:2 rebuild write aggregate fail:1 rebuild reintegrate:1 rebuild'],
+    ['whose reintegration an extension has interrupted', 'fail:1 rebuild write reintegrate:1 write extend write postpone'],
+  ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }), TIMEOUT_MS);
+});
