@@ -111,3 +111,18 @@ describe('a pool that reconnects', () => {
     await expect(kv.get('key')).rejects.toMatchObject({ der: 'NO_HDL' });
   });
 });
+
+it('reports an unclean container that it cannot reopen as an open handle would', async () => {
+  const system = await StandaloneSystem.start();
+  try {
+    await using daos = await daosInit({ agentDir: system.agentDir });
+    const pool = await daos.poolConnect('tank', { reconnect: true });
+    await pool.contCreate({ label: 'plain' });
+    const kv = await (await pool.contOpen('plain', { mode: 'rw' })).kvCreate({ class: 'SX' });
+    await system.evict();
+    await system.exclude(1);
+    await expect(kv.put('key', 'value')).rejects.toMatchObject({ der: 'RF' });
+  } finally {
+    await system.remove();
+  }
+});

@@ -7,7 +7,7 @@ import { DrpcModule, DrpcRegistry, DrpcServer, MgmtMethod, SecAgentMethod, SrvMe
 import { startEngine, type ModuleSpecifier, type RunningEngine } from '@daos/engine';
 import { POOL_SYSTEM, dsPoolSvcUpgrade, encodeU32 } from '@daos/pool/ds';
 import { encodeMessage } from '@daos/proto';
-import { PoolCreateReq, PoolCreateResp, PoolEvictReq } from '@daos/proto/mgmt/pool';
+import { PoolCreateReq, PoolCreateResp, PoolEvictReq, PoolExcludeReq } from '@daos/proto/mgmt/pool';
 import { ClientTelemetryResp, GetAttachInfoResp, PoolMonitorReq } from '@daos/proto/mgmt/svc';
 import { GetCredResp, ValidateCredReq, ValidateCredResp } from '@daos/proto/security/auth';
 import { GetPoolSvcReq, GetPoolSvcResp, ListPoolsResp, PoolFindByLabelReq, PoolFindByLabelResp } from '@daos/proto/srv/srv';
@@ -93,6 +93,11 @@ export class StandaloneSystem {
   async evict(): Promise<void> {
     const request = PoolEvictReq.create({ sys: 'daos_server', id: this.poolUuid, svcRanks: [0] });
     await this.engine?.callDrpc(DrpcModule.MGMT, MgmtMethod.POOL_EVICT, encodeMessage(PoolEvictReq, request));
+  }
+
+  async exclude(target: number): Promise<void> {
+    const request = PoolExcludeReq.create({ sys: 'daos_server', id: this.poolUuid, svcRanks: [0], rank: 0, targetIdx: [target] });
+    await this.engine?.callDrpc(DrpcModule.MGMT, MgmtMethod.POOL_EXCLUDE, encodeMessage(PoolExcludeReq, request));
   }
 
   async stopAgent(): Promise<void> {

@@ -41,7 +41,7 @@ export class Reconnector {
 
   /**
    * Resolves when the current handle is open. DER_NO_HDL when it cannot be opened again, DER_TIMEDOUT when the agent or the system stays
-   * unavailable until the deadline.
+   * unavailable until the deadline. DER_RF while a container is unclean, as with a handle that has stayed open.
    */
   async reconnect(stale: Uuid, { timeoutMs = TIMEOUT_MS_DEFAULT, signal }: DcOptions = {}): Promise<void> {
     const { subject } = this.handle;
@@ -97,7 +97,7 @@ function isOutage(error: unknown): boolean {
 }
 
 function explained(error: unknown, subject: string): unknown {
-  if (!(error instanceof DaosError) || error.der === 'NO_HDL') return error;
+  if (!(error instanceof DaosError) || error.der === 'NO_HDL' || error.der === 'RF') return error;
   if (isOutage(error)) return new DaosError('TIMEDOUT', `cannot reconnect to ${subject}: ${error.detail}`, { cause: error });
   return new DaosError('NO_HDL', `the handle of ${subject} was closed and cannot be reopened: ${error.detail}; ${remedy(error)}`, {
     cause: error,
