@@ -1,6 +1,6 @@
 import { errorMessage } from '@daos/gurt';
 import type { Metadata, ServerUnaryCall, StatusObject } from '@grpc/grpc-js';
-import { DaosError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import {
   FAULT_ROLLED_BACK,
   NotLeaderError,
@@ -11,6 +11,7 @@ import {
   isFault,
   isUnavailable,
   isUninitialized,
+  rootCause,
   type ControlLog,
 } from '@daos/control';
 
@@ -80,11 +81,15 @@ export async function runUnary<Req, Resp>(
   } catch (error) {
     const elapsed = (performance.now() - started).toFixed(1);
     const line = `gRPC handler for ${path.slice(1)} failed: ${logText(error)} (elapsed: ${elapsed}ms)`;
-    const isAbandoned = call.cancelled && (error as Error | undefined)?.name === 'AbortError';
+    const isAbandoned = call.cancelled && isCancellation(rootCause(error));
     if (isAbandoned || isNoNews(error)) options.log.debug(line);
     else options.log.error(line);
     return { error: toGrpcStatus(relayedError(error, relayOf(options.listenHost, call.getPeer())), makeMetadata) };
   }
+}
+
+function isCancellation(error: unknown): boolean {
+  return isDaosError(error, 'CANCELED') || (error as Error | undefined)?.name === 'AbortError';
 }
 
 /** Clients ask again and again while the service starts or a pool is locked, and any server for the way to its leader. */

@@ -1,3 +1,5 @@
+import { DaosError } from '@daos/common';
+import { ContextError } from '@daos/control';
 import { Metadata, type ServerUnaryCall } from '@grpc/grpc-js';
 
 import { faultPoolLocked } from '../../src/faults.js';
@@ -6,6 +8,8 @@ import { runUnary, type ChainOptions } from '../../src/grpc/chain.js';
 it.each([
   ['a locked pool, which its caller waits for,', 'debug', faultPoolLocked('tank', '1', 'noon')],
   ['the end of a call that its caller has cancelled', 'debug', AbortSignal.abort().reason as Error],
+  ['the end of its request to an engine', 'debug', new DaosError('CANCELED', 'aborted')],
+  ['that end with a context', 'debug', new ContextError('aborted', new DaosError('CANCELED'))],
   ['another failure', 'error', new Error('broken')],
 ])('%s is logged as %s', async (_, level, error) => {
   const lines: string[] = [];
