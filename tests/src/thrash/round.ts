@@ -22,7 +22,7 @@ export async function runRound(world: World, planned: readonly PlannedStep[], co
   const ending = new AbortController();
   const steps = planned.map((one) => new Step(world, one, ending.signal));
   world.devices = (await world.servers.devices()).filter(({ isUsed }) => isUsed).sort((a, b) => a.path.localeCompare(b.path));
-  if (world.needsUpgrade) world.conditions.begin(/NOTSUPPORTED.*pool upgrade/s);
+  if (world.needsUpgrade) world.conditions.begin(/NOTSUPPORTED.*(pool upgrade|upgrade of its pool is still running)/s);
   for (const step of steps.filter(isRefused)) {
     const { name, refused } = operationNamed(step.planned.operation);
     await world.attempt(name, () => checkRefused(world, step.pick(refused?.(world) ?? [])));
