@@ -22,8 +22,10 @@ export async function scrubLoop(scrubber: Scrubber, { source, sleep }: Pick<Scru
       await scrubber.run();
     } catch (error) {
       if (isDaosError(error, 'SHUTDOWN')) return;
-      log.error('a scrubber pass failed', { error: String(error) });
-      restMs = RETRY_INTERVAL_MS;
+      if (!isDaosError(error, 'CANCELED')) {
+        log.error('a scrubber pass failed', { error: String(error) });
+        restMs = RETRY_INTERVAL_MS;
+      }
     }
     for (; restMs > 0 && !source.isStopping(); restMs -= CHECK_INTERVAL_MS) await sleep(CHECK_INTERVAL_MS);
   }

@@ -278,6 +278,17 @@ describe('the loop of the scrubber', () => {
     expect(time.naps.every((ms) => ms <= 1000)).toBe(true);
   });
 
+  it('does not take a pass that a stopping engine cancels for a failure', async () => {
+    const { source, time, scrubber } = start();
+    const looks: number[] = [];
+    source.containers = () => {
+      source.stopping = looks.push(time.nowMs) === 2;
+      throw new DaosError('CANCELED', 'injected');
+    };
+    await scrubLoop(scrubber, { source, sleep: time.sleep });
+    expect(looks).toEqual([0, 1000]);
+  });
+
   it('ends when the threshold was reached', async () => {
     const { source, time, scrubber, container } = start({ threshold: 1 });
     container.single('a', 1).damage();
