@@ -4,6 +4,7 @@ import { basename, join } from 'node:path';
 
 import { CRASH } from '../model/conditions.js';
 import { Violation } from '../model/violation.js';
+import { EARLIER_LOG } from '../system/cluster.js';
 import type { World } from '../world.js';
 
 const ERROR = /^(\S+ )?(ERR|ERROR|CRIT|ALRT|EMRG)\b|^\w*Error\b/;
@@ -27,7 +28,7 @@ export class Logs {
   check(): void {
     const { world } = this;
     const { logDir } = world.servers.folder;
-    for (const name of readdirSync(logDir)) {
+    for (const name of readdirSync(logDir).filter((one) => !one.startsWith(EARLIER_LOG))) {
       const lines = readFileSync(join(logDir, name), 'utf8').split('\n').slice(0, -1);
       this.judge(
         name,

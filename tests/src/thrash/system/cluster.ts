@@ -1,3 +1,6 @@
+import { readdirSync, renameSync } from 'node:fs';
+import { join } from 'node:path';
+
 import { LocalSystem } from '@daos/local-app';
 
 import { ENGINE_ENV, FAST_DETECTION } from '../../engine_env.js';
@@ -11,6 +14,8 @@ import { programsOf, type Programs } from './programs.js';
 
 /** Its shards have no change log. */
 const EARLIER_RELEASE = '01ccceaa';
+/** Begins the names of its logs, which say nothing about the release under test. */
+export const EARLIER_LOG = 'earlier.';
 /** Of one target. */
 const POOL_MIB = { metadata: 48, small: 96, large: 300 };
 
@@ -46,6 +51,8 @@ export class Cluster implements Deployment {
     await programs.run(`daos container create tank home --type=POSIX ${containerOptions(this.configuration)}`);
     if (this.earlier) {
       await this.earlier.stop();
+      const { logDir } = local.folder;
+      for (const name of readdirSync(logDir)) renameSync(join(logDir, name), join(logDir, EARLIER_LOG + name));
       for (const slot of this.disks.slots.flat()) slot.relink();
       await local.start();
     }
