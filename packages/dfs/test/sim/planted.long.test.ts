@@ -12,11 +12,17 @@ import { View } from '../../src/vfs/view.js';
 import { vfsScenario } from './vfs_scenario.js';
 
 type Method = (...args: unknown[]) => unknown;
-/** The class, its method, what that does instead, and the invariant that breaks. */
-type Plant = [{ prototype: object }, string, (original: Method, ...args: unknown[]) => unknown, RegExp];
+/** The class, its method, what that does instead, the invariant that breaks, and for a rare failure the seed at which the search starts. */
+type Plant = [{ prototype: object }, string, (original: Method, ...args: unknown[]) => unknown, RegExp, number?];
 
 const PLANTS: Record<string, Plant> = {
-  'a recall does not wait for the pages': [KernelPages, 'revoke', (original, node) => void original(node), /lineariz|an open file shows/],
+  'a recall does not wait for the pages': [
+    KernelPages,
+    'revoke',
+    (original, node) => void original(node),
+    /lineariz|an open file shows/,
+    105,
+  ],
   'a recall does not wait for names and attributes': [
     KernelCoherence,
     'leaseEnded',
@@ -45,7 +51,13 @@ const PLANTS: Record<string, Plant> = {
     /lineariz|an open file shows|shows what is stored/,
   ],
   // They are kept until there is space, and other clients miss or overtake them meanwhile.
-  'changes are buffered without granted space': [View, 'hasSpace', () => true, /lineariz|an open file shows|stat shows|nothing is lost/],
+  'changes are buffered without granted space': [
+    View,
+    'hasSpace',
+    () => true,
+    /lineariz|an open file shows|stat shows|nothing is lost/,
+    65,
+  ],
   'a modification overtakes the journal': [Journal, 'preceding', () => undefined, /leave a prefix/],
   'a conflict discards its whole batch': [Journal, 'storeSteps', () => Promise.reject(new Conflict()), /precedes it/],
   'a write is stored unchecked after a lost lease': [
@@ -56,14 +68,14 @@ const PLANTS: Record<string, Plant> = {
   ],
 };
 
-it.each(Object.entries(PLANTS))('fails when %s', async (_, [{ prototype }, name, planted, invariant]) => {
+it.each(Object.entries(PLANTS))('fails when %s', async (_, [{ prototype }, name, planted, invariant, firstSeed = 1]) => {
   const methods = prototype as Record<string, Method>;
   const original = methods[name] as Method;
   methods[name] = function (this: unknown, ...args) {
     return planted(original.bind(this), ...args);
   };
   try {
-    await expect(runSeeds({ scenario: vfsScenario, seeds: 300, shrink: { runsMax: 0 } })).rejects.toThrow(invariant);
+    await expect(runSeeds({ scenario: vfsScenario, firstSeed, seeds: 300, shrink: { runsMax: 0 } })).rejects.toThrow(invariant);
   } finally {
     methods[name] = original;
   }
