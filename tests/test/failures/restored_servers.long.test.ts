@@ -73,6 +73,7 @@ describe('three servers that are restored from images of different moments', () 
       rmSync(storageOf(server), { recursive: true });
       renameSync(imageOf(server), storageOf(server));
     }
+    steps.length = 0;
     started = temp.system.start();
     started.catch(() => undefined);
   }
@@ -127,22 +128,25 @@ describe('three servers that are restored from images of different moments', () 
     expect(await run('dmg', 'system accept-rollback')).toContain('Nothing is rolled back\nUnhealthy containers of pool tank: coded\n');
   });
 
-  it('agree after --force, when the images are only two writes apart', async () => {
+  it.each([0, WITNESSED_MS])('agree after --force, when the images are two writes and at least %d ms apart', async (apartMs) => {
     await withContainer('triple', async (container) => {
-      const kv = await container.kv('close');
+      const kv = await container.kv(`close${apartMs}`);
       for (const server of SERVERS) {
         await kv.put('key', valueOf(server));
         // A write that is only prepared in the images is aborted. These commit it on all replicas, and flush that.
         await container.objOpen(kv.oid, { mode: 'rw' }).verify(undefined);
         await kv.put('other', '.');
+        await pause(apartMs);
         takeImage(server);
       }
     });
     await restoreImages();
-    await started;
+    // The start completes only if the rollback escapes detection, which on a busy host it may not, even without a pause.
+    await untilAdvised('');
     await run('dmg', 'system accept-rollback --force');
+    await started;
     await run('daos', 'container check tank triple');
-    const value = await withContainer('triple', async (container) => (await container.kv('close')).get('key', { encoding: 'utf8' }));
-    expect(value).toBe(valueOf(2));
+    const value = await withContainer('triple', async (container) => (await container.kv(`close${apartMs}`)).get('key'));
+    expect(String(value)).toBe(valueOf(2));
   });
 });
