@@ -3,7 +3,6 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 const PROGRAM = fileURLToPath(new URL('../../src/simulation/only_copies.js', import.meta.url));
-const TIMEOUT_MS = 120_000;
 
 async function play(steps: string): Promise<unknown> {
   return JSON.parse((await promisify(execFile)(process.execPath, [PROGRAM, '2', ...steps.split(' ')])).stdout);
@@ -19,10 +18,10 @@ describe('a container without redundancy', () => {
     ['returns together with such a rank', 'drain:2 rebuild write snapshot write fail:1 rebuild'],
     ['has transactions in doubt', 'write snapshot write crash:1 rebuild extend rebuild start:1'],
     ['has updates in doubt that only a joining rank shares', 'write snapshot extend write crash:0 start:0'],
-  ])('gets all its data back from a rank that %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }), TIMEOUT_MS);
+  ])('gets all its data back from a rank that %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));
 
   it.each([
     ['whose data it has given up before another failure', 'write fail:2 rebuild write aggregate fail:1 rebuild reintegrate:1 rebuild'],
     ['whose reintegration an extension has interrupted', 'fail:1 rebuild write reintegrate:1 write extend write postpone'],
-  ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }), TIMEOUT_MS);
+  ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));
 });
