@@ -1,3 +1,5 @@
+import { constants } from 'node:fs';
+
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
 import { abortRewrite, beginRewrite, endRewrite } from '@daos/client/internal';
 import { dfsContCreate, dfsMount, type Dfs } from '@daos/dfs';
@@ -43,10 +45,10 @@ function mount(durability: Durability, usesLeases = true) {
 }
 
 /** No timer commits these changes. */
-async function buffering(change: () => unknown): Promise<void> {
+async function buffering<T>(change: () => T | Promise<T>): Promise<T> {
   const timers = jest.spyOn(systemClock, 'setTimer').mockReturnValue({ cancel: () => undefined });
   try {
-    await change();
+    return await change();
   } finally {
     timers.mockRestore();
   }
@@ -132,6 +134,27 @@ describe('after a rollback or an increment', () => {
       expect(await stored('a')).toBe('good!');
     },
   );
+
+  it.each([
+    ['close', 'nothing'],
+    ['async', 'nothing'],
+    ['async', 'the creation'],
+    ['async', 'everything'],
+  ] as const)('a mount in mode %s does not show a new open file as empty, of which it had stored %s', async (mode, part) => {
+    await using mounted = mount(mode);
+    const { vfs } = mounted;
+    const creation = { mode: constants.S_IFREG | 0o644, umask: 0, uid: 0, gid: 0 };
+    const create = async () => vfs.createFile(ROOT_ID, Buffer.from('new'), creation, { writes: true, fillsPages: false, isSync: false });
+    const { file } = await buffering(create);
+    if (part === 'the creation') await vfs.fsync(file);
+    await buffering(() => vfs.write(file, BAD, 0n, BUFFERED));
+    if (part === 'everything') await vfs.fsync(file);
+    await rollBack();
+    const calls = [() => vfs.read(file, Buffer.alloc(10), 0n), () => vfs.getAttributes(file.node.id), () => vfs.seek(file, 'data', 0n)];
+    for (const call of calls) expect(await outcome(call)).toBe('ESTALE');
+    expect(await outcome(() => vfs.fsync(file))).toBe(part === 'everything' ? 'done' : 'EIO');
+    await vfs.release(file);
+  });
 
   it('a mount drops its buffered removals, and reports that for the directory', async () => {
     await using mounted = mount('async');

@@ -176,7 +176,7 @@ export class View {
     }
     if (this.record(node, this.emptySince(node))) node.linkedEpoch = node.content.epoch;
     if (!isFile(node.inode)) return;
-    if (node.absence?.isRemoved && !node.absence.past) throw this.error('ESTALE', node, undefined, 'another client has removed it');
+    if (node.isContentLost) throw this.error('ESTALE', node, undefined, 'the file was removed');
     if (node.content.storedBytes !== undefined || node.absence?.isRemoved) return;
     waitFor(this.context.journal.flush(node).then(() => this.afterWrites(node, () => this.context.loader.storedBytes(node))));
   }

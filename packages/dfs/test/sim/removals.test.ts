@@ -1,3 +1,4 @@
+import { S_IFREG } from '../../src/layout.js';
 import { ROOT_ID, type Durability } from '../../src/vfs/index.js';
 import { OneMount } from './one_mount.js';
 
@@ -46,4 +47,19 @@ it('closing the Vfs frees what was written to a removed file that is still open'
   const { mount, object } = await logging('close');
   await mount.run(() => mount.kernel.vfs.close());
   expect(object.data).toHaveLength(0);
+});
+
+it('a file that the mount has created and written does not read as empty when aggregation has dropped its punch', async () => {
+  const mount = new OneMount('close', {});
+  const { vfs } = mount.kernel;
+  const file = await mount.run(async () => {
+    const creation = { mode: S_IFREG | 0o644, umask: 0, uid: 0, gid: 0 };
+    const created = await vfs.createFile(ROOT_ID, Buffer.from('log'), creation, { writes: true, fillsPages: false, isSync: false });
+    await vfs.write(created.file, Buffer.from('a'), 0n, { appends: false, isSync: true, isInPages: false });
+    return created.file;
+  });
+  const object = mount.cluster.container.object(mount.inode('log').oid);
+  await mount.move('log');
+  object.punched = 0n;
+  await expect(mount.run(() => vfs.read(file, Buffer.alloc(10), 0n))).rejects.toThrow('ESTALE');
 });

@@ -172,8 +172,9 @@ export class Loader {
     const search =
       isPunched || !searches || absence?.isSearched ? 'skipped' : await this.search(node, (oid) => objectIdEquals(oid, node.oid));
     if (search === 'found' || !isAway()) return;
-    // Aggregation removes a punch together with what it has hidden.
-    const hasLostContent = !node.directory && node.linkedEpoch !== 0n && (born === 0n || (born > node.linkedEpoch && born !== punched));
+    // Aggregation removes a punch together with what it has hidden, and a rollback leaves none in a file whose writes were still buffered.
+    const wasSeen = !node.directory && node.linkedEpoch !== 0n;
+    const hasLostContent = born === 0n ? wasSeen || node.wasWritten : wasSeen && born > node.linkedEpoch && born !== punched;
     const isRemoved = isPunched || hasLostContent || (absence?.isRemoved ?? false);
     const size = isPunched && !node.directory ? await unlessDer('EP_OLD', this.store.sizeBefore(node.inode, punched)) : undefined;
     const past = size === undefined ? undefined : { epoch: punched, size };

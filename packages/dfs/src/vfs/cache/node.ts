@@ -113,6 +113,8 @@ export class Node {
   contentReadAt = 0;
   /** The highest epoch at which it was seen with its link. */
   linkedEpoch: Epoch = 0n;
+  /** A write of this client has returned, so its object should exist. */
+  wasWritten = false;
   /** Of a modification that has no epoch yet. */
   modifiedNs: bigint | undefined;
   /** Those that change it, oldest first. */
@@ -159,6 +161,12 @@ export class Node {
 
   get oid(): ObjectId {
     return this.inode.oid;
+  }
+
+  /** Its object looks empty, but is not the file's content: another client has removed it for good, or its creation was discarded. */
+  get isContentLost(): boolean {
+    const { state, absence } = this;
+    return state === 'freed' ? this.openCount > 0 : absence?.isRemoved === true && !absence.past;
   }
 
   /** The content in the cache is ahead of the store. */

@@ -88,7 +88,10 @@ export class Data {
     const buffering =
       (isSync && !mode.appends) || (isStream && end > PIECE_BYTES) ? undefined : this.buffer(node, data, offset, mode, isSync);
     const written = andThen(buffering, (at) => at ?? this.writeDirectly(file, data, mode.appends ? undefined : offset, isStream));
-    return andThen(written, (at) => this.updatePages(file, mode, offset, at, data.length));
+    return andThen(written, (at) => {
+      node.wasWritten = true;
+      return this.updatePages(file, mode, offset, at, data.length);
+    });
   }
 
   /** A size that is not 0, and any size without the lease, is set by a transaction of its own. */
@@ -178,7 +181,7 @@ export class Data {
       // All of a removed file reads as a hole.
       await context.read('read', (view) => view.record(node));
       const { absence } = node;
-      if (absence?.isRemoved && !absence.past) throw this.gone(node, 'read');
+      if (node.isContentLost) throw this.gone(node, 'read');
       if (absence?.past) ({ length } = await store.read(node.inode, into, offset, absence.past.epoch));
     }
     if (fillsPages) pages.read(node, cache.isLeased(begunAt, lease), offset, into.length);
