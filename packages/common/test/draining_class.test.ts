@@ -7,6 +7,12 @@ function groupsOf(name: string, targetCount: number, drainingCount: number): num
 }
 
 it('counts draining targets for whether a class fits, but not for its number of groups', () => {
-  expect([groupsOf('RP_2GX', 1, 1), groupsOf('RP_2GX', 2, 8)]).toEqual([1, 1]);
-  expect(() => groupsOf('RP_2GX', 1, 0)).toThrow('needs 2 targets');
+  expect([groupsOf('EC_2P1GX', 2, 1), groupsOf('RP_2GX', 2, 8)]).toEqual([1, 1]);
+  expect(() => groupsOf('EC_2P1GX', 2, 0)).toThrow('needs 3 targets');
+});
+
+it('fits one group of replicas into a pool that has its fault domains, however many targets are out', () => {
+  expect([groupsOf('RP_2GX', 1, 0), groupsOf('RP_3G1', 2, 0)]).toEqual([1, 1]);
+  expect(() => groupsOf('RP_4G1', 8, 0)).toThrow('needs 4 fault domains');
+  expect(() => groupsOf('RP_2G2', 3, 0)).toThrow('needs 4 targets');
 });

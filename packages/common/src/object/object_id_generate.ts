@@ -75,6 +75,8 @@ function automaticClass(type: number, hints: number, space: ClassSpace): FittedC
 
 function checkFit(found: ObjectClass, groups: number, space: ClassSpace): void {
   if (found.groupSize > space.domainCount) throw tooFewDomains(found, space);
+  // As with an automatic class, the replicas for which no target is in service are filled when one returns.
+  if (found.kind === 'rp' && groups === 1) return;
   if (groups * found.groupSize > space.targetCount + (space.drainingCount ?? 0)) {
     const needed = groups * found.groupSize;
     throw new DaosError('INVAL', `object class ${found.name} needs ${needed} targets, the pool has ${space.targetCount}`);
