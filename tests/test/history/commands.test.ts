@@ -172,6 +172,21 @@ describe('a rollback', () => {
     expect(await site.done('filesystem cat daos://tank/cut/file')).toBe('second');
   });
 
+  it('whose handle stays open, as after a crash of its host, is a warning until it is repeated with --force', async () => {
+    await create('orphan');
+    await using owner = await site.pool.contOpen('orphan', { mode: 'rw' });
+    await beginRewrite(owner, 'stable', 'refuse');
+    expect(await site.refused('filesystem mkdir daos://tank/orphan/new')).toContain('read-only during a rollback');
+    const { problems } = await site.pool.health();
+    expect(problems.map(({ text }) => text)).toEqual([expect.stringMatching(/^warning: container orphan is read-only.*--force/)]);
+    await site.done(problems[0]!.command.replace('daos ', ''));
+    expect((await site.pool.health()).problems).toEqual(problems);
+
+    await site.done('container rollback tank orphan --snap first --force');
+    expect((await site.pool.health()).problems).toEqual([]);
+    expect(await site.done('filesystem cat daos://tank/orphan/file')).toBe('first');
+  });
+
   it('restores an array value that was only a hole', async () => {
     await site.pool.contCreate({ label: 'hole' });
     await site.using('hole', async (container) => {

@@ -51,7 +51,7 @@ import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredH
 import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
 import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
 import { beginRestoredGeneration, generationOf } from './snapshot/generation.js';
-import { interruptedRewrite, rewriteOf } from './snapshot/rewrite.js';
+import { rewriteOf, rewriteState } from './snapshot/rewrite.js';
 import { RewriteGate } from './snapshot/rewrite_gate.js';
 import { RewriteStarts } from './snapshot/rewrite_starts.js';
 import { missedSnapshot } from './snapshot/schedule_plan.js';
@@ -265,7 +265,7 @@ export class ContService implements PoolServiceExtension {
       healthyVersion: contHealthyVersion(tx, uuid),
       unclean: contIsUnclean(tx, map, uuid) ? uncleanAs(uuid) : undefined,
       missedSnapshot: missedSnapshot(this.scheduler.stateOf(tx, uuid)),
-      interruptedAt: interruptedRewrite(tx, uuid),
+      rewrite: rewriteState(tx, uuid),
       writerClosedAt: writerClosedAt(tx, uuid),
     }));
   }

@@ -59,8 +59,15 @@ describe('the health of a pool', () => {
   });
 
   it('says how to undo an interrupted rollback while another problem has the next command', () => {
-    const { text } = assess({ containers: [container('c', 1, { interruptedAt: 42n })], map: mapOf(4, EXCLUDE), rebuild: BUSY });
+    const containers = [container('c', 1, { rewrite: { stable: 42n, hasOwner: false } })];
+    const { text } = assess({ containers, map: mapOf(4, EXCLUDE), rebuild: BUSY });
     expect(text).toContain('daos container rollback tank c --epc 0x2a');
+  });
+
+  it.each([0n, 42n])('warns of a rollback with an open handle and the snapshot %d, and does not advise undoing it', (stable) => {
+    const { text, commands } = assess({ containers: [container('c', 1, { rewrite: { stable, hasOwner: true } })] });
+    expect(text).toMatch(/^warning: container c is read-only while a rollback or restore runs/);
+    expect(commands).toEqual(['daos container query tank c']);
   });
 
   it('reports an overdue snapshot as a problem, and a skipped one as a warning', () => {

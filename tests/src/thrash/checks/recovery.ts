@@ -1,5 +1,8 @@
+import { hostname } from 'node:os';
+
 import { errorMessage } from '@daos/gurt';
 
+import { AGENT_FAULT } from '../model/conditions.js';
 import { Violation } from '../model/violation.js';
 import { returnToService } from '../system/repair.js';
 import type { World } from '../world.js';
@@ -30,7 +33,7 @@ export class Recovery {
     while (this.world.configuration.hasDisks && this.world.host.isAttended) await this.world.sleep(STATUS_PAUSE_MS);
     const attempt = async (): Promise<void> => {
       const wasQuiet = isQuiet();
-      await this.advance();
+      await this.advance(wasQuiet);
       if (!wasQuiet) throw new Error('health reports no problem, but a call or command is still waiting');
     };
     await this.world.eventually(RECOVERY_MS_MAX, attempt).catch((error: unknown) => {
@@ -39,8 +42,8 @@ export class Recovery {
   }
 
   /** Takes the next step, and throws what is still wrong. */
-  private async advance(): Promise<void> {
-    const { servers, clients } = this.world;
+  private async advance(isQuiet: boolean): Promise<void> {
+    const { servers, clients, conditions } = this.world;
     await servers.deployment.restartDead();
     if (this.world.configuration.hasDisks) await this.advanceDisks();
     const absent = await servers.absentRanks();
@@ -62,6 +65,11 @@ export class Recovery {
       return this.follow(`dmg pool reintegrate tank --ranks=${[...(disabledRanks ?? [])]}`, report);
     else if (first) return this.follow(first.command, report);
     if (faulty) throw new Error(`device ${faulty.uuid} was faulty`);
+    if (report.includes('dmg system cleanup HOST')) {
+      // An agent that has run throughout has to close the handle of a killed command by itself.
+      if (!isQuiet || !conditions.isActive(AGENT_FAULT)) throw new Error(report);
+      return this.follow(`dmg system cleanup ${hostname().split('.')[0]}`, report);
+    }
     await Promise.all(clients.map(async (client) => client.start?.()));
   }
 

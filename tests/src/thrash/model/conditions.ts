@@ -38,6 +38,10 @@ export class Conditions {
     for (const condition of this.all) condition.endMs = Math.min(condition.endMs, this.nowMs());
   }
 
+  isActive(explains: RegExp): boolean {
+    return this.all.some((one) => one.explains === explains && one.endMs === Infinity);
+  }
+
   explain(error: string, startMs: number, endMs: number): boolean {
     const able = BUG.test(error) ? this.all.filter(({ explains }) => explains === UNREADABLE_MAPPING) : this.all;
     return able.some((one) => one.startMs <= endMs && one.endMs >= startMs && one.explains.test(error));

@@ -1,6 +1,6 @@
 import { f, messageCodec } from '@daos/cart';
 import { DaosError, UUID_NIL, isDaosError, type Epoch, type Uuid } from '@daos/common';
-import type { OpId } from '@daos/pool/ds';
+import type { ContainerState, OpId } from '@daos/pool/ds';
 import type { RdbTx } from '@daos/rdb';
 import { canWriteData } from '@daos/security/rpc';
 
@@ -51,10 +51,10 @@ export function isAborted({ owner }: Rewrite): boolean {
   return owner === UUID_NIL;
 }
 
-/** The snapshot that clients read because the owner of a rewrite is gone. */
-export function interruptedRewrite(tx: RdbTx, container: Uuid): Epoch | undefined {
+/** What the pool's health reports of a rewrite. */
+export function rewriteState(tx: RdbTx, container: Uuid): ContainerState['rewrite'] {
   const rewrite = rewriteOf(tx, container);
-  return rewrite && !findHandle(tx, rewrite.owner) ? rewrite.stable : undefined;
+  return rewrite && { stable: rewrite.stable, hasOwner: findHandle(tx, rewrite.owner) !== undefined };
 }
 
 export function rewriteRefusal(container: Uuid, { stable }: Rewrite): DaosError {

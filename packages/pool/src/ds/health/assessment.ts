@@ -57,6 +57,7 @@ const PROBLEM_FINDERS = [
   interruptedRollbacks,
   excludedDevices,
   missedSnapshots,
+  runningRollbacks,
   expiringCertificates,
 ];
 
@@ -228,15 +229,24 @@ function uncleanContainers({ containers, map, returns, name }: HealthFacts): Poo
 }
 
 function interruptedRollbacks({ containers, name }: HealthFacts): PoolProblem[] {
-  const interrupted = containers.filter(({ interruptedAt }) => interruptedAt !== undefined);
+  const interrupted = containers.filter(({ rewrite }) => rewrite?.hasOwner === false);
   return interrupted.slice(0, NAMES_MAX).map((container) => {
-    const command = `daos container rollback ${name} ${nameOf(container)} --epc 0x${container.interruptedAt?.toString(16)}`;
+    const command = `daos container rollback ${name} ${nameOf(container)} --epc 0x${container.rewrite?.stable.toString(16)}`;
     // Only the first problem's command is printed, and this one need not wait for a rebuild.
     return {
       text: `container ${nameOf(container)} is read-only, because its rollback or restore was interrupted; repeat that, or undo it with: ${command}`,
       command,
     };
   });
+}
+
+/** A handle outlives a host that crashes, and a process that a restarted agent does not know. So the command has to be harmless. */
+function runningRollbacks({ containers, name }: HealthFacts): PoolProblem[] {
+  const group = containers.filter(({ rewrite }) => rewrite?.hasOwner);
+  if (!group[0]) return [];
+  const remedy = 'if its process has died, repeat it with --force, or close the handles of its host with: dmg system cleanup HOST';
+  const text = `warning: container ${namesOf(group)} is read-only while a rollback or restore runs; ${remedy}`;
+  return [{ text, command: `daos container query ${name} ${nameOf(group[0])}` }];
 }
 
 function missedSnapshots({ containers, name }: HealthFacts): PoolProblem[] {
