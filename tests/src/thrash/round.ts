@@ -42,7 +42,7 @@ export async function runRound(world: World, planned: readonly PlannedStep[], co
   void Promise.allSettled([others.finally(() => ending.abort()), ...steps.filter(isOfUser).map(run)]).finally(() => (isQuiet = true));
   await Promise.race([others, world.sleep(ROUND_MS_MAX)]);
 
-  await new Recovery(world).run(() => isQuiet);
+  await new Recovery(world, ending.signal).run(() => isQuiet);
   // This reports what the mounts have had to discard, perhaps long ago.
   for (const mount of world.mounts) await mount.call('sync', ['.']).catch((error: unknown) => world.log(`${mount.name}: ${String(error)}`));
   world.conditions.healed();

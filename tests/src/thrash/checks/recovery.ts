@@ -26,14 +26,17 @@ export class Recovery {
   private unreportedPolls = 0;
   private advice: { readonly command: string | null; readonly sinceMs: number } | undefined;
 
-  constructor(private readonly world: World) {}
+  constructor(
+    private readonly world: World,
+    private readonly commandsEnded: AbortSignal,
+  ) {}
 
   /** Resolves when the system is healthy and `isQuiet`. */
   async run(isQuiet: () => boolean): Promise<void> {
     while (this.world.configuration.hasDisks && this.world.host.isAttended) await this.world.sleep(STATUS_PAUSE_MS);
     const attempt = async (): Promise<void> => {
       const wasQuiet = isQuiet();
-      await this.advance(wasQuiet);
+      await this.advance();
       if (!wasQuiet) throw new Error('health reports no problem, but a call or command is still waiting');
     };
     await this.world.eventually(RECOVERY_MS_MAX, attempt).catch((error: unknown) => {
@@ -42,7 +45,8 @@ export class Recovery {
   }
 
   /** Takes the next step, and throws what is still wrong. */
-  private async advance(isQuiet: boolean): Promise<void> {
+  private async advance(): Promise<void> {
+    const hadCommands = !this.commandsEnded.aborted;
     const { servers, clients, conditions } = this.world;
     await servers.deployment.restartDead();
     if (this.world.configuration.hasDisks) await this.advanceDisks();
@@ -67,7 +71,7 @@ export class Recovery {
     if (faulty) throw new Error(`device ${faulty.uuid} was faulty`);
     if (report.includes('dmg system cleanup HOST')) {
       // An agent that has run throughout has to close the handle of a killed command by itself.
-      if (!isQuiet || !conditions.isActive(AGENT_FAULT)) throw new Error(report);
+      if (hadCommands || !conditions.isActive(AGENT_FAULT)) throw new Error(report);
       return this.follow(`dmg system cleanup ${hostname().split('.')[0]}`, report);
     }
     await Promise.all(clients.map(async (client) => client.start?.()));
