@@ -13,7 +13,8 @@ const LARGE = Buffer.alloc(3_000_000, 'moved by RMA');
 (isProviderUsable(provider, 'lo') ? describe : describe.skip)("libfabric's TCP provider", () => {
   it('runs the demo', async () => {
     const directory = fileURLToPath(new URL('../../../../docs', import.meta.url));
-    expect(await runCommand('local', 'daos_local', ['demo', directory, '--provider', provider])).toMatchObject({ code: 0 });
+    const result = await runCommand('local', 'daos_local', ['demo', directory, '--provider', provider], { timeoutMs: 170_000 });
+    expect(result).toMatchObject({ code: 0 });
   });
 
   it('takes over a system from sockets, and rebuilds a killed engine under load', async () => {
