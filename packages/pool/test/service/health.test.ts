@@ -59,14 +59,14 @@ describe('the health of a pool', () => {
   });
 
   it('says how to undo an interrupted rollback while another problem has the next command', () => {
-    const containers = [container('c', 1, { rewrite: { stable: 42n, hasOwner: false } })];
+    const containers = [container('c', 1, { rewrite: { stable: 42n, host: undefined } })];
     const { text } = assess({ containers, map: mapOf(4, EXCLUDE), rebuild: BUSY });
     expect(text).toContain('daos container rollback tank c --epc 0x2a');
   });
 
   it.each([0n, 42n])('warns of a rollback with an open handle and the snapshot %d, and does not advise undoing it', (stable) => {
-    const { text, commands } = assess({ containers: [container('c', 1, { rewrite: { stable, hasOwner: true } })] });
-    expect(text).toMatch(/^warning: container c is read-only while a rollback or restore runs/);
+    const { text, commands } = assess({ containers: [container('c', 1, { rewrite: { stable, host: 'node 1' } })] });
+    expect(text).toMatch(/^warning: container c is read-only while a rollback or restore runs.*: dmg system cleanup 'node 1'$/);
     expect(commands).toEqual(['daos container query tank c']);
   });
 

@@ -1,5 +1,3 @@
-import { hostname } from 'node:os';
-
 import { errorMessage } from '@daos/gurt';
 
 import { AGENT_FAULT } from '../model/conditions.js';
@@ -69,10 +67,11 @@ export class Recovery {
       return this.follow(`dmg pool reintegrate tank --ranks=${[...(disabledRanks ?? [])]}`, report);
     else if (first) return this.follow(first.command, report);
     if (faulty) throw new Error(`device ${faulty.uuid} was faulty`);
-    if (report.includes('dmg system cleanup HOST')) {
+    const [cleanup] = /dmg system cleanup [^\s;]+/.exec(report) ?? [];
+    if (cleanup !== undefined) {
       // An agent that has run throughout has to close the handle of a killed command by itself.
       if (hadCommands || !conditions.isActive(AGENT_FAULT)) throw new Error(report);
-      return this.follow(`dmg system cleanup ${hostname().split('.')[0]}`, report);
+      return this.follow(cleanup, report);
     }
     await Promise.all(clients.map(async (client) => client.start?.()));
   }

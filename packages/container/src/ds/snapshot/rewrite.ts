@@ -1,6 +1,6 @@
 import { f, messageCodec } from '@daos/cart';
 import { DaosError, UUID_NIL, isDaosError, type Epoch, type Uuid } from '@daos/common';
-import type { ContainerState, OpId } from '@daos/pool/ds';
+import { poolHandle, type ContainerState, type OpId } from '@daos/pool/ds';
 import type { RdbTx } from '@daos/rdb';
 import { canWriteData } from '@daos/security/rpc';
 
@@ -54,7 +54,9 @@ export function isAborted({ owner }: Rewrite): boolean {
 /** What the pool's health reports of a rewrite. */
 export function rewriteState(tx: RdbTx, container: Uuid): ContainerState['rewrite'] {
   const rewrite = rewriteOf(tx, container);
-  return rewrite && { stable: rewrite.stable, hasOwner: findHandle(tx, rewrite.owner) !== undefined };
+  if (!rewrite) return undefined;
+  const owner = findHandle(tx, rewrite.owner);
+  return { stable: rewrite.stable, host: owner && poolHandle(tx, owner.poolHandle).user.machineName };
 }
 
 export function rewriteRefusal(container: Uuid, { stable }: Rewrite): DaosError {

@@ -1,5 +1,6 @@
 import { ComponentStatus, DaosError } from '@daos/common';
 import { isExcluded, isInService, isReturning } from '@daos/common/internal';
+import { shellWord } from '@daos/gurt/internal';
 
 import { rebuildIsStopped, type PoolHealth, type PoolProblem, type PoolRebuildStatus } from '../../types.js';
 import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
@@ -229,7 +230,7 @@ function uncleanContainers({ containers, map, returns, name }: HealthFacts): Poo
 }
 
 function interruptedRollbacks({ containers, name }: HealthFacts): PoolProblem[] {
-  const interrupted = containers.filter(({ rewrite }) => rewrite?.hasOwner === false);
+  const interrupted = containers.filter(({ rewrite }) => rewrite && rewrite.host === undefined);
   return interrupted.slice(0, NAMES_MAX).map((container) => {
     const command = `daos container rollback ${name} ${nameOf(container)} --epc 0x${container.rewrite?.stable.toString(16)}`;
     // Only the first problem's command is printed, and this one need not wait for a rebuild.
@@ -242,11 +243,16 @@ function interruptedRollbacks({ containers, name }: HealthFacts): PoolProblem[] 
 
 /** A handle outlives a host that crashes, and a process that a restarted agent does not know. So the command has to be harmless. */
 function runningRollbacks({ containers, name }: HealthFacts): PoolProblem[] {
-  const group = containers.filter(({ rewrite }) => rewrite?.hasOwner);
-  if (!group[0]) return [];
-  const remedy = 'if its process has died, repeat it with --force, or close the handles of its host with: dmg system cleanup HOST';
-  const text = `warning: container ${namesOf(group)} is read-only while a rollback or restore runs; ${remedy}`;
-  return [{ text, command: `daos container query ${name} ${nameOf(group[0])}` }];
+  const running = containers.flatMap((container) =>
+    container.rewrite?.host === undefined ? [] : [{ label: nameOf(container), host: shellWord(container.rewrite.host) }],
+  );
+  return running.slice(0, NAMES_MAX).map(({ label, host }) => {
+    const remedy = `repeat it with --force, or first close all handles of that host with: dmg system cleanup ${host}`;
+    return {
+      text: `warning: container ${label} is read-only while a rollback or restore runs on host ${host}; if its process has died, ${remedy}`,
+      command: `daos container query ${name} ${label}`,
+    };
+  });
 }
 
 function missedSnapshots({ containers, name }: HealthFacts): PoolProblem[] {

@@ -12,8 +12,8 @@ export interface ContainerState extends PoolContainer {
   readonly unclean: 'recovering' | 'manual' | undefined;
   /** A scheduled snapshot that is still due, or whose time has passed. */
   readonly missedSnapshot?: { readonly name: string; readonly isOverdue: boolean } | undefined;
-  /** An unfinished rollback or restore: the snapshot that clients read meanwhile, and whether its handle is still open. */
-  readonly rewrite?: { readonly stable: bigint; readonly hasOwner: boolean } | undefined;
+  /** An unfinished rollback or restore: the snapshot that clients read meanwhile, and its host while its handle is open. */
+  readonly rewrite?: { readonly stable: bigint; readonly host: string | undefined } | undefined;
   /** The HLC value at which a handle with write access was last closed or evicted. */
   readonly writerClosedAt?: bigint;
 }
