@@ -1,10 +1,14 @@
 import { copyFileSync, readFileSync, writeFileSync } from 'node:fs';
+import { hostname } from 'node:os';
 
+import { rollbackContainer } from '@daos/archive/internal';
 import { beginRewrite } from '@daos/client/internal';
 import { ObjectType } from '@daos/common';
 import { dfsContCreate, dfsMount, dfsPromises, type Dfs } from '@daos/dfs';
+import { jest } from '@jest/globals';
 
 import { TempSystem } from '../../src/index.js';
+import { runDaos } from '../files/daos_in_process.js';
 import { Site } from './site.js';
 
 let site: Site;
@@ -179,12 +183,32 @@ describe('a rollback', () => {
     expect(await site.refused('filesystem mkdir daos://tank/orphan/new')).toContain('read-only during a rollback');
     const { problems } = await site.pool.health();
     expect(problems.map(({ text }) => text)).toEqual([expect.stringMatching(/^warning: container orphan is read-only.*--force/)]);
+    expect(/dmg system cleanup (\S+)$/.exec(problems[0]!.text)?.[1]).toBe(hostname().split('.')[0]);
     await site.done(problems[0]!.command.replace('daos ', ''));
     expect((await site.pool.health()).problems).toEqual(problems);
 
     await site.done('container rollback tank orphan --snap first --force');
     expect((await site.pool.health()).problems).toEqual([]);
     expect(await site.done('filesystem cat daos://tank/orphan/file')).toBe('first');
+  });
+
+  it('that another has taken over gives no advice that undoes the other', async () => {
+    await create('overtaken');
+    await using slow = await site.pool.contOpen('overtaken', { mode: 'rw' });
+    jest.spyOn(slow, 'listSnapshots').mockImplementationOnce(async () => {
+      await site.done('container rollback tank overtaken --snap first --force');
+      await site.done('filesystem put - daos://tank/overtaken/newer', 'kept');
+      return slow.listSnapshots();
+    });
+    const notices: string[] = [];
+    const options = { force: false, signal: new AbortController().signal, progress: { objects: 0, bytes: 0 } };
+    const rollback = rollbackContainer(slow, await slow.findSnapshot('first'), { ...options, notice: (text) => notices.push(text) });
+    await expect(rollback).rejects.toThrow('DER_NO_HDL');
+
+    expect(notices).toHaveLength(1);
+    const advice = await runDaos(site.temp, site.words(notices[0]!.replace(/.*: daos /, '').replace('POOL', 'tank')));
+    expect(advice.out).not.toBe('');
+    expect(await site.done('filesystem ls daos://tank/overtaken')).toBe('file\nnewer\n');
   });
 
   it('restores an array value that was only a hole', async () => {

@@ -111,8 +111,9 @@ export class Rewrite {
     try {
       await orEarlier(abortRewrite(container, stable), () => this.writeBack()).catch(explain);
     } catch (error) {
-      const remedy = `run: daos container rollback POOL ${container.label ?? container.uuid} --epc 0x${stable.toString(16)}`;
-      return notice(`the container shows its earlier state, and is still read-only (${describeError(error)}); ${remedy}`);
+      // The servers or another command may end this rewrite. A rollback to `stable` would then remove newer data.
+      const remedy = 'this shows whether it is, and the command that ends that: daos health check';
+      return notice(`the undo was not confirmed (${describeError(error)}), so the container may still be read-only; ${remedy}`);
     }
     await dropSnapshot(container, stable, notice);
   }
