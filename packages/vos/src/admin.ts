@@ -5,6 +5,7 @@ import type { Container } from './container_state.js';
 import type { ActiveDtx } from './dtx/active_dtx.js';
 import type { DtxId } from './dtx/dtx_id.js';
 import type { Head } from './layout/head.js';
+import { endsWithPunch } from './order.js';
 import { PoolHandle } from './pool.js';
 import type { KeyFlavours, VosContainer, VosPool } from './types.js';
 
@@ -43,9 +44,10 @@ export function vosLogEntries(container: VosContainer, place: VosLogPlace): VosL
   const state = stateOf(container);
   const { log } = headAt(state, place);
   return Array.from({ length: log.count }, (_, i): VosLogEntry => {
-    const { epoch, owner, updateMinor, punchMinor } = log.entry(i);
+    const entry = log.entry(i);
+    const { epoch, owner } = entry;
     const status = owner === 0 ? 'committed' : state.dtx.byOwner(owner) ? 'uncommitted' : 'aborted';
-    return { epoch, owner, status, isPunch: punchMinor > updateMinor };
+    return { epoch, owner, status, isPunch: endsWithPunch(entry) };
   });
 }
 

@@ -225,6 +225,11 @@ export interface VosPunch {
   readonly dkey?: Uint8Array | undefined;
   /** None: the dkey. */
   readonly akeys?: readonly Uint8Array[] | undefined;
+  /**
+   * With `akeys`: the resolution of the transaction has dropped all its writes to the dkey. If that is left empty, it is punched even if it
+   * does not exist, and above the writes. An engine of 0.7.0 applies them, and a rebuild may give it this punch in place of its own.
+   */
+  readonly wasWritten?: boolean | undefined;
 }
 
 /** A page of a listing. `next` undefined: the end was reached. Anchors are opaque, at most 104 bytes. */

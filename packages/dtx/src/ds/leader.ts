@@ -70,14 +70,14 @@ export class DtxLeader {
 
   /** No other participant knows of this try yet, so it can be repeated at a new epoch while another transaction blocks it. */
   private async executeLocally(transaction: DtxTransaction): Promise<LocalPart> {
-    const { id, place, participants, version, isWide = false, isResent, modificationCount = 1, make } = transaction;
+    const { id, place, participants, version, isWide = false, isResent, isResolved = false, modificationCount = 1, make } = transaction;
     const isSolo = participants.length <= 1;
     const membership = isSolo && !isWide ? NO_MEMBERSHIP : participantsEncode(participants, isWide);
     let patience: Patience | undefined;
     for (;;) {
       // During a wait, targets that hold its read timestamps may have been excluded.
       checkMapVersion(this.host, place, version);
-      const handle = new DtxHandle({ id, epoch: this.host.now(), isSolo, version, modificationCount, membership });
+      const handle = new DtxHandle({ id, epoch: this.host.now(), isSolo, version, modificationCount, membership, isResolved });
       try {
         const durable = make(handle);
         if (modificationCount === 0) await durable;

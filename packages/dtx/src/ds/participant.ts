@@ -42,14 +42,14 @@ export class DtxParticipation {
   }
 
   private async make(task: DtxTask): Promise<void> {
-    const { id, place, participants, version, epoch, isWide, modificationCount = 1, make } = task;
+    const { id, place, participants, version, epoch, isWide, isResolved = false, modificationCount = 1, make } = task;
     assert(modificationCount === 0 || this.underWay.has(id), 'operations on one transaction are serialized');
     const membership = participantsEncode(participants, isWide);
     let patience: Patience | undefined;
     for (;;) {
       // while it waited, servers may have gone that knew what it has read
       checkMapVersion(this.host, place, version);
-      const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version, modificationCount });
+      const handle = new DtxHandle({ id, epoch, isLeader: false, membership, version, modificationCount, isResolved });
       try {
         await make(handle);
         return this.prepared(task, handle);

@@ -29,6 +29,8 @@ interface DtxShared {
    * kept.
    */
   readonly modificationCount?: number;
+  /** See `DtxParams.isResolved`. */
+  readonly isResolved?: boolean;
   /** Checks what was read here, then makes the modifications. It may be called again, at a later epoch. */
   readonly make: (handle: DtxHandle) => Promise<void>;
 }

@@ -26,7 +26,7 @@ export interface WriteMessage<Req> {
 
 /** A request that was admitted and checked, as a transaction. */
 export interface WriteTask<Req> {
-  /** Does this target's part. It may be asked to do so again, at another epoch. */
+  /** Does this target's part, which is resolved (`tx/resolve.ts`). It may be asked to do so again, at another epoch. */
   make(dtx: DtxHandle): Promise<void>;
   /** What it changes on this target. */
   readonly modifies: readonly ModifiedPart[];
@@ -139,6 +139,7 @@ export class LeaderWrite<Req extends WriteIn> implements ObjWrite<Req> {
         version: head.mapVersion,
         isResent,
         isWide: task.isWide ?? false,
+        isResolved: true,
         modificationCount: task.modificationCount ?? 1,
         make: (dtx) => {
           assert(dtx.epoch > triedAt, 'the leader gives each try a later epoch');
@@ -240,6 +241,7 @@ export class FollowerWrite<Req extends WriteIn> implements ObjWrite<Req> {
         epoch,
         isResent,
         isWide,
+        isResolved: true,
         modificationCount,
         make: (handle) =>
           sessions.fence(head) ??

@@ -1,4 +1,5 @@
 import type { Epoch, Recx } from '@daos/common';
+import { isParityOver } from '@daos/common/internal';
 
 import type { Stripes } from './stripes.js';
 
@@ -47,7 +48,7 @@ export function pictureOf(
       const border = run && (run.recx.idx <= at ? run.end : run.recx.idx);
       if (border !== undefined && border < to) to = border;
     }
-    const top = copy && !(cell && isOver(cell, copy)) ? copy : cell;
+    const top = copy && !(cell && isParityOver(cell, copy)) ? copy : cell;
     if (top && !top.isHole) add(seen, { recx: { idx: at, nr: to - at }, epoch: top.epoch, isParity: top.isParity });
     at = to;
   }
@@ -56,14 +57,6 @@ export function pictureOf(
 
 function runOf({ epoch, isHole }: LayerPiece, recx: Recx, isParity: boolean): Run {
   return { recx, end: recx.idx + recx.nr, epoch, isHole, isParity };
-}
-
-/**
- * Of one epoch are a copy and the parity that was made of it. A hole of that epoch was there before: what the same transaction has written over it is
- * in the parity.
- */
-function isOver(parity: Run, copy: Run): boolean {
-  return parity.epoch > copy.epoch || (parity.epoch === copy.epoch && copy.isHole && !parity.isHole);
 }
 
 /** Joins what belongs together. */

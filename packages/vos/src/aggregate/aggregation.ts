@@ -11,6 +11,7 @@ import { viewOf } from '../layout/bytes.js';
 import { AKEY_MAX_EPOCH_AT, AkeyHead, DkeyHead, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
 import { Space } from '../layout/spaces.js';
 import { unitOidDecode } from '../layout/unit_oid.js';
+import { endsWithPunch } from '../order.js';
 import { maxOf } from '../value/extent/extent_ref.js';
 import { aggregateCodedArray } from './coded_array_pass.js';
 import { aggregateArray } from './extents_pass.js';
@@ -271,7 +272,7 @@ export class Aggregation {
     const newest = head.log.entry(head.log.count - 1);
     if (!isIn(range, oldest.epoch) || !isIn(range, newest.epoch)) return false;
     const above = path.parent?.stateAt(range.hi, view).punch ?? NO_PUNCH;
-    const isPunched = newest.punchMinor > newest.updateMinor || above.hides(newest.epoch, newest.updateMinor);
+    const isPunched = endsWithPunch(newest) || above.hides(newest.epoch, newest.updateMinor);
     // a punch that came late does not reach what was written after it
     if (!isPunched || newestWriteBelow(path, head) > maxOf(newest.epoch, above.epoch)) return false;
     this.container.detach(path.keys);

@@ -1,3 +1,5 @@
+import { isParityOver } from '@daos/common/internal';
+
 import type { EcStripe } from '../contract/values.js';
 import { Availability } from '../dtx/view.js';
 import type { AkeyHead, AkeyPath } from '../layout/head.js';
@@ -72,7 +74,7 @@ class CodedArrayPass {
   /** Each cell that the record has all of was written, or punched, as a whole since. */
   private isReplaced({ head }: AkeyNow, record: ValueRecord): boolean {
     const own = record.isHole ? undefined : this.wholeCells(record);
-    return own === undefined || isCovered(own, this.newer(head, record, own));
+    return own === undefined || isCovered(own, this.above(head, record, own, isNewer));
   }
 
   /** What shows of a copy is in stripes that were written, or punched, as a whole since. */
@@ -81,7 +83,7 @@ class CodedArrayPass {
     const { cellSize, stripeSize } = this.stripe;
     const cells = { lo: PARITY_BIT + (record.lo / stripeSize) * cellSize, hi: PARITY_BIT + (record.hi / stripeSize + 1n) * cellSize - 1n };
     if (cells.hi < PARITY_BIT || cells.hi >= 2n * PARITY_BIT) return false;
-    const stripes = this.newer(head, record, cells).map(({ lo, hi }) => ({
+    const stripes = this.above(head, record, cells, isParityOver).map(({ lo, hi }) => ({
       lo: ((lo - PARITY_BIT) / cellSize) * stripeSize,
       hi: ((hi + 1n - PARITY_BIT) / cellSize) * stripeSize - 1n,
     }));
@@ -92,12 +94,12 @@ class CodedArrayPass {
       .every((piece) => !isSameExtent(piece.record, record) || isCovered(piece, stripes));
   }
 
-  /** Whole cells in newer records of the range that lie over some cells. */
-  private newer(head: AkeyHead, record: ValueRecord, cells: IndexRange): IndexRange[] {
+  /** Whole cells in the records of the range that touch some cells and lie over a record. */
+  private above(head: AkeyHead, record: ValueRecord, cells: IndexRange, isOver: (a: ValueRecord, b: ValueRecord) => boolean): IndexRange[] {
     const { work } = this;
     return work.container.store.extents
       .overlapping(head, cells, { lo: record.epoch, hi: work.range.hi })
-      .filter((other) => other.owner === 0 && other.minor !== MINOR_REMOVE && isNewer(other, record))
+      .filter((other) => other.owner === 0 && other.minor !== MINOR_REMOVE && isOver(other, record))
       .flatMap((other) => this.wholeCells(other) ?? []);
   }
 

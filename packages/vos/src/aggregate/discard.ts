@@ -5,6 +5,7 @@ import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
 import { MINOR_MAX, NO_PUNCH } from '../ilog/punch_mark.js';
+import { endsWithPunch } from '../order.js';
 import { viewOf } from '../layout/bytes.js';
 import { AKEY_MAX_EPOCH_AT, AkeyHead, OBJECT_MAX_WRITE_AT, ObjectHead, type Head } from '../layout/head.js';
 import { isSameOid } from '../layout/heads.js';
@@ -172,7 +173,7 @@ export class Discard {
     const newest = now.log.entries().findLast(({ epoch }) => isIn(range, epoch));
     const { keepsLogs, spares } = this.options;
     if (!keepsLogs) collapse(now.log, CollapseMode.DISCARD, range, NO_PUNCH, view);
-    if (!keepsLogs && left.first && newest && newest.updateMinor > newest.punchMinor) {
+    if (!keepsLogs && left.first && newest && !endsWithPunch(newest)) {
       const { epoch, minor } = left.first;
       now.log.merge({ epoch, updateMinor: Math.min(minor, MINOR_MAX), punchMinor: 0, owner: 0 });
     }
@@ -181,7 +182,7 @@ export class Discard {
     if (now.log.entries().some(({ epoch }) => isIn(range, epoch))) isBusy = true;
     if (now instanceof ObjectHead && !isBusy && !spares) this.lowerMaxWrite(now, range.lo > 0n ? range.lo - 1n : 0n);
     if (now.log.count === 0 && !isBusy) removeIfEmpty(container, path.keys);
-    const first = now.log.entries().find(({ epoch, updateMinor, punchMinor }) => epoch > range.hi && updateMinor > punchMinor);
+    const first = now.log.entries().find((entry) => entry.epoch > range.hi && !endsWithPunch(entry));
     return { isBusy, first: first && first.epoch < until ? { epoch: first.epoch, minor: first.updateMinor } : undefined };
   }
 

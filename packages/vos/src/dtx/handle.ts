@@ -1,5 +1,6 @@
 import { DaosError, type Epoch, type UnitOid } from '@daos/common';
 
+import { MINOR_PUNCH, MINOR_WRITE } from '../order.js';
 import type { DtxId } from './dtx_id.js';
 
 /** Who takes part, as the transaction's leader sends it along: opaque to VOS. */
@@ -50,6 +51,11 @@ export interface DtxParams {
   readonly isOfPast?: boolean;
   /** Modifications on this target; the last one prepares the transaction. 0: reads only. */
   readonly modificationCount?: number;
+  /**
+   * No modification overwrites or punches what an earlier one has written. Each then has the minor epoch of its kind, whichever others
+   * this target gets. Default: they are numbered in their order.
+   */
+  readonly isResolved?: boolean;
   readonly isLeader?: boolean;
   /** This target is the only one: committed as soon as it is prepared. */
   readonly isSolo?: boolean;
@@ -66,8 +72,8 @@ export interface DtxParams {
 }
 
 /**
- * One server's side of a transaction, passed to each of its operations. Life: made → its modifications, each with the
- * next minor epoch of its object → prepared with the last one → committed or aborted through the container, perhaps much later and
+ * One server's side of a transaction, passed to each of its operations. Life: made → its modifications, each with its
+ * minor epoch → prepared with the last one → committed or aborted through the container, perhaps much later and
  * by its id alone.
  */
 export class DtxHandle {
@@ -75,6 +81,7 @@ export class DtxHandle {
   readonly epoch: Epoch;
   readonly bound: Epoch;
   readonly modificationCount: number;
+  readonly isResolved: boolean;
   readonly isLeader: boolean;
   readonly isSolo: boolean;
   readonly isOfPast: boolean;
@@ -109,6 +116,8 @@ export class DtxHandle {
   borrowed: Promise<unknown>[] | undefined;
   /** Of a solo one: what its last modification makes readers see. */
   written: WrittenPart[] | undefined;
+  /** With costly asserts, of a resolved one: the numbers of the objects and keys that it has written to. */
+  writtenHeads: Set<number> | undefined;
   /** The last minor epoch of each object. */
   private minors: Map<string, number> | undefined;
   private waiters: { readonly count: number; readonly resolve: () => void }[] | undefined;
@@ -123,6 +132,7 @@ export class DtxHandle {
     this.epoch = epoch;
     this.bound = epochBound > epoch ? epochBound : epoch;
     this.modificationCount = modificationCount;
+    this.isResolved = params.isResolved ?? false;
     this.isLeader = params.isLeader ?? true;
     this.isSolo = params.isSolo ?? false;
     this.isOfPast = params.isOfPast ?? false;
@@ -142,11 +152,9 @@ export class DtxHandle {
     if (this.isSolo && this.isReal && this.isWide && this.opSeq === 0) this.unheld = [];
   }
 
-  /**
-   * The minor epoch of a modification that has begun. Only modifications of the same object count, because replicas differ in their other
-   * objects and in the reads that they check. A migration merges their logs, and a punch with a higher number would hide the values after it.
-   */
-  nextMinor(oid: UnitOid): number {
+  /** The minor epoch of a modification that has begun. Unless the transaction is resolved, it counts the modifications of its object. */
+  nextMinor(oid: UnitOid, isPunch = false): number {
+    if (this.isResolved) return isPunch ? MINOR_PUNCH : MINOR_WRITE;
     if (this.modificationCount === 1) return this.opSeq;
     const name = nameOfObject(oid);
     const minor = ((this.minors ??= new Map<string, number>()).get(name) ?? 0) + 1;

@@ -1,5 +1,6 @@
 import { DaosError, type Epoch } from '@daos/common';
 
+import { endsWithPunch } from '../order.js';
 import type { IncarnationLog, LogEntry } from './incarnation_log.js';
 import { EntryStatus, type LogViewer } from './log_state.js';
 import type { PunchMark } from './punch_mark.js';
@@ -73,7 +74,7 @@ function aggregateEntry(
   const status = entry.owner === 0 ? EntryStatus.COMMITTED : viewer.status(entry.owner, entry.epoch);
   if (status === EntryStatus.REMOVED) return take(log, at);
   if (status !== EntryStatus.COMMITTED) throw new DaosError('TX_BUSY', `the transaction of epoch ${entry.epoch} is open`);
-  const isPunch = isPunchEntry(entry);
+  const isPunch = endsWithPunch(entry);
   const isPunchedAbove = punch.hides(entry.epoch, Math.max(entry.updateMinor, entry.punchMinor));
   if (entry.epoch < lo) {
     if (isPunchedAbove) return at + 1;
@@ -85,8 +86,8 @@ function aggregateEntry(
   const previous = scan.previous < 0 ? undefined : log.entry(scan.previous);
   if (!isPunch && entry.punchMinor > 0) return newIncarnation(log, at, previous, lo, scan);
   // what was written between two punches, and hidden by one above that came late, needs the second
-  if (isPunch && hasOlder && previous && isPunchEntry(previous)) return laterPunch(log, at, previous, lo, scan);
-  if (previous ? isPunchEntry(previous) === isPunch : isPunch && !hasOlder) return take(log, at);
+  if (isPunch && hasOlder && previous && endsWithPunch(previous)) return laterPunch(log, at, previous, lo, scan);
+  if (previous ? endsWithPunch(previous) === isPunch : isPunch && !hasOlder) return take(log, at);
   if (!isPunch || !previous || previous.epoch < lo) {
     // data below the range still needs the punch; an update begins an incarnation
     if (isPunch) scan.priorPunch = at;
@@ -133,9 +134,4 @@ function laterPunch(log: IncarnationLog, at: number, previous: LogEntry | undefi
 function take(log: IncarnationLog, at: number): number {
   log.removeAt(at);
   return at;
-}
-
-/** An entry that is both shows what came last; one that was updated after its punch keeps the punch's effect. */
-function isPunchEntry({ updateMinor, punchMinor }: LogEntry): boolean {
-  return punchMinor > updateMinor;
 }

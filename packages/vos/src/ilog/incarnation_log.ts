@@ -1,6 +1,7 @@
 import { DaosError, isDaosError, type Epoch } from '@daos/common';
 
 import { viewOf } from '../layout/bytes.js';
+import { MINOR_EMPTIED, endsWithPunch } from '../order.js';
 import { EntryStatus, type LogState, type LogViewer } from './log_state.js';
 import { PunchMark } from './punch_mark.js';
 
@@ -243,7 +244,7 @@ export class IncarnationLog {
       if (epoch > out.uncommitted) out.uncommitted = 0n;
       if (punched > 0) {
         out.punch = new PunchMark(epoch, punched);
-        if (updated > punched) {
+        if (!endsWithPunch({ updateMinor: updated, punchMinor: punched })) {
           out.create = epoch;
           out.createMinor = updated;
         }
@@ -266,17 +267,15 @@ export class IncarnationLog {
     const updated = (this.minors[at] as number) >>> 16;
     const punched = (this.minors[at] as number) & 0xffff;
     const theirs = this.owners[at] as number;
-    if (epochs[at] !== epoch) {
-      return !isPunch && theirs === 0 && updated > punched ? LogAction.NONE : LogAction.INSERT;
-    }
-    const isSameKind = isPunch ? punched >= updated : updated > punched;
+    const isSameKind = isPunch === endsWithPunch({ updateMinor: updated, punchMinor: punched });
+    if (epochs[at] !== epoch) return !isPunch && theirs === 0 && isSameKind ? LogAction.NONE : LogAction.INSERT;
     const isOurs = owner === 0 || theirs === owner;
     if (!isOurs) {
       if (theirs === 0 && isSameKind) return LogAction.NONE;
       throw new DaosError('TX_RESTART', `epoch ${epoch} is taken by another transaction`);
     }
     // an update comes again when a punch above has hidden the one before
-    if (isSameKind) return isPunch || minor <= updated ? LogAction.NONE : LogAction.CHANGE;
+    if (isSameKind) return (isPunch ? minor !== MINOR_EMPTIED || minor <= punched : minor <= updated) ? LogAction.NONE : LogAction.CHANGE;
     if (minor <= updated || minor <= punched) {
       const what = isPunch ? 'a punch' : 'an update';
       throw new DaosError('NO_PERM', `${what} at epoch ${epoch} conflicts with the opposite operation at the same epoch`);

@@ -4,6 +4,7 @@ import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 import { stateOf } from '../container.js';
 import { dtxIdText } from '../dtx/dtx_id.js';
 import type { KeyFlavours, VosContainer } from '../types.js';
+import { logMissingCreations } from './creations.js';
 import { vosShardMaxWrite, vosShardSince, type VosExported, type VosShardExport } from './export.js';
 import type { VosShardDigests, VosShardDigestsRequest } from './digests.js';
 import { importPart, type InTurn } from './import.js';
@@ -24,6 +25,11 @@ export interface VosShardCopy {
   read(request: VosShardExport): Promise<VosExported>;
   /** `vosShardDigests` at the other shard. Given when this one may have an earlier state of the object: what is the same there stays here. */
   digests?(request: VosShardDigestsRequest): Promise<VosShardDigests>;
+  /**
+   * In place of `digests`: the dkeys that differ up to `epoch`, a few at a time, or undefined for all. The others stay. It is asked for more
+   * when those before are replaced.
+   */
+  outdated?(): AsyncIterable<readonly Uint8Array[] | undefined>;
   /** Called once for each part that `read` gave: it is written, or not wanted any more. */
   written?(part: VosExported): void;
   /** Called when writes of a transaction in doubt have arrived: the caller has to find out its outcome. */
@@ -53,14 +59,21 @@ export async function vosShardCopy(container: VosContainer, copy: VosShardCopy):
     const early = newest > epoch ? { lo: epoch + 1n, hi: newest } : undefined;
     if (early) await untilDecided(container, copy, early);
     const copied = await copyOlder(container, copy);
-    if (early) await copyRange(container, copy, { epr: early, withoutData: true });
+    if (early) await completeEffects(container, copy, early);
     const deferred = fill.stopDeferring();
     if (deferred) {
       await untilDecided(container, copy, deferred);
-      await copyRange(container, copy, { epr: deferred, withoutData: true });
+      await completeEffects(container, copy, deferred);
     }
     return copied;
   });
+}
+
+/** Adds to modifications that this shard has applied itself those effects that depend on older state. */
+async function completeEffects(container: VosContainer, copy: VosShardCopy, epr: EpochRange): Promise<void> {
+  const { oid, flavours } = copy;
+  await copyRange(container, copy, { epr, withoutData: true });
+  await patiently(copy, () => logMissingCreations(container, { oid, flavours, epr }));
 }
 
 /** Replaces what the shard has up to the copy's epoch with the source's state. */
@@ -80,6 +93,12 @@ async function copyOlder(container: VosContainer, copy: VosShardCopy): Promise<V
     await copyAll(dkeys, replacement);
     await patiently(copy, () => replacement.end());
   };
+  if (isHere && copy.outdated) {
+    // the punches of the object itself, which outdate no dkey
+    await copyAll([]);
+    for await (const dkeys of copy.outdated()) await replace(dkeys);
+    return total;
+  }
   if (isHere && (digests || settled >= epoch)) {
     const renewal = digests && {
       oid,

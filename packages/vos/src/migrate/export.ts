@@ -29,6 +29,8 @@ export interface VosShardExport {
    * may have been made of other things.
    */
   readonly withoutBytes?: boolean;
+  /** Values without their bytes and checksums. Such a part cannot be imported. */
+  readonly isOutline?: boolean;
   /** The data file is not read: its values are exported as damaged, with zeros for their bytes. */
   readonly isIndexOnly?: boolean;
   /** Of these dkeys only, in the order of the index here. */
@@ -206,6 +208,13 @@ class Export {
     this.passed++;
     if (!this.isExported(record.owner)) return;
     const { epoch, minor, size, wholeSize, lo, hi, isExtent, block, checksums, data, dataBytes, isCorrupted } = record;
+    if (this.request.isOutline) {
+      this.writer.value(
+        new ValueRecord(epoch, minor, size, lo, hi, isExtent, -1, undefined, EMPTY, true, { isCorrupted, wholeSize }),
+        false,
+      );
+      return;
+    }
     const isBeside = block >= 0;
     if (!isBeside && this.request.verifies) verify(record, data);
     const state = { isCorrupted: isCorrupted || (isBeside && this.request.isIndexOnly), wholeSize };

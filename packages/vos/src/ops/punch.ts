@@ -9,6 +9,7 @@ import { AkeyHead, KeyRecord, type DkeyHead, type Head, type ObjectHead } from '
 import { IndexKey } from '../layout/index_key.js';
 import { checkKey } from '../layout/sort_key.js';
 import { Space } from '../layout/spaces.js';
+import { MINOR_EMPTIED } from '../order.js';
 import { SPACE_PER_UPDATE_BYTES } from '../space.js';
 import { TsLevel } from '../ts/ts_level.js';
 import type { VosPunch } from '../types.js';
@@ -112,7 +113,7 @@ export class Punch {
   private punchAkeys(request: VosPunch, key: Uint8Array, akeys: readonly Uint8Array[], isReplay: boolean): void {
     const { scope, container } = this;
     const { heads } = container.store;
-    const { flavours } = request;
+    const { flavours, wasWritten = false } = request;
     const object = this.findObject(request);
     this.parse(object);
     const dkey = this.findDkey(request, object.head as ObjectHead | undefined, key);
@@ -129,12 +130,10 @@ export class Punch {
     // a copy that has not heard yet that the dkey counts has to do what the others do
     const becomesEmpty =
       !isDeferred &&
-      mayExist(object.state) &&
-      mayExist(dkey.state) &&
-      dkey.head !== undefined &&
+      (wasWritten || (mayExist(object.state) && mayExist(dkey.state))) &&
       !isReplay &&
-      !this.hasOtherAkey(dkey.head as DkeyHead, targets);
-    if (becomesEmpty && !dkeyExists) {
+      !(dkey.head && this.hasOtherAkey(dkey.head as DkeyHead, targets));
+    if (becomesEmpty && !dkeyExists && !wasWritten) {
       throw new DaosError('INPROGRESS', 'whether the dkey becomes empty depends on a transaction that is not decided yet');
     }
     if (becomesEmpty) scope.reads(TsLevel.DKEY);
@@ -158,6 +157,7 @@ export class Punch {
       }
       scope.logPunch(path);
     });
+    if (wasWritten) scope.minor = MINOR_EMPTIED;
     // created at this very epoch: it stays, empty
     const { epoch, minor, identity } = scope;
     if (becomesEmpty && head.log.mayWrite({ epoch, minor, isPunch: true, owner: identity })) scope.logPunch({ object: parent, dkey: head });

@@ -1,4 +1,5 @@
 import { DaosError, isDaosError, type Epoch, type UnitOid } from '@daos/common';
+import { COSTLY_ASSERTS, assert } from '@daos/gurt';
 
 import type { HistoryCost } from '../aggregate/history_cost.js';
 import type { DtxRecord } from '../dtx/active_dtx.js';
@@ -72,7 +73,7 @@ export class WriteScope {
     this.view = this.target.dtx.view(this.intent, handle);
     this.epoch = handle.epoch;
     this.bound = handle.bound;
-    this.minor = isReplay ? MINOR_REPLAY : handle.nextMinor(oid);
+    this.minor = isReplay ? MINOR_REPLAY : handle.nextMinor(oid, this.intent === Intent.PUNCH);
     if (handle.id) this.set = this.target.timestampSet(handle.id);
   }
 
@@ -173,6 +174,7 @@ export class WriteScope {
   /** `isNewest`: `checkNewest` has found nothing that the punch would leave visible. */
   logPunch(path: KeyPath, isNewest = false): void {
     const { epoch } = this;
+    assert(!this.handle?.writtenHeads?.has(lastOf(path).no), 'a resolved transaction punches nothing that it has written');
     this.target.meter.punch(path, epoch, isNewest || epoch > path.object.maxWrite, () => this.log(path, true, epoch));
   }
 
@@ -195,6 +197,9 @@ export class WriteScope {
   /** Stores a value. The caller marks its akey modified. */
   write(path: AkeyPath, value: ValueRecord): void {
     this.target.meter.write(path, value);
+    if (COSTLY_ASSERTS && this.handle?.isResolved) {
+      (this.handle.writtenHeads ??= new Set()).add(path.object.no).add(path.dkey.no).add(path.akey.no);
+    }
     const { isExtent, epoch, minor, lo, hi } = value;
     if (this.owner !== 0) this.record({ kind: isExtent ? 'extent' : 'single', place: path.akey, path, epoch, minor, lo, hi });
   }

@@ -1,6 +1,7 @@
 import type { Recx } from '@daos/common';
+import { isParityOver } from '@daos/common/internal';
 
-import { INDEX_MAX, PARITY_BIT, isNewer, isParity, minOf } from './extent/extent_ref.js';
+import { INDEX_MAX, PARITY_BIT, isParity, minOf } from './extent/extent_ref.js';
 import type { ExtentScan } from './extent_scan.js';
 import type { Extents } from './extents.js';
 import type { ValueRecord } from './value_record.js';
@@ -63,8 +64,8 @@ function firstVisible(a: Layer, b: Layer): Omit<Run, 'record'> | undefined {
     const [upper, lower] = isOver(a.run, b.run) ? [a, b] : [b, a];
     if (!upper.run) return undefined;
     const { from, to, record } = upper.run;
-    while (lower.run && lower.run.to <= to && !isNewer(lower.run.record, record)) lower.next();
-    const cut = lower.run && lower.run.from <= to && isNewer(lower.run.record, record) ? lower.run.from - 1n : to;
+    while (lower.run && lower.run.to <= to && !covers(lower.run.record, record)) lower.next();
+    const cut = lower.run && lower.run.from <= to && covers(lower.run.record, record) ? lower.run.from - 1n : to;
     if (!record.isHole) return { from, to: cut };
     upper.skipTo(cut);
     lower.skipTo(cut);
@@ -74,7 +75,12 @@ function firstVisible(a: Layer, b: Layer): Omit<Run, 'record'> | undefined {
 /** True when `a` is met before `b`, or begins with it and is newer. */
 function isOver(a: Run | undefined, b: Run | undefined): boolean {
   if (!a || !b) return a !== undefined;
-  return a.from === b.from ? isNewer(a.record, b.record) : a.from < b.from;
+  return a.from === b.from ? covers(a.record, b.record) : a.from < b.from;
+}
+
+/** One of the two is parity, and the other a copy. */
+function covers(a: ValueRecord, b: ValueRecord): boolean {
+  return isParity(a.lo) ? isParityOver(a, b) : !isParityOver(b, a);
 }
 
 function* dataPieces(extents: Extents, scan: EcScan): Generator<VisiblePiece> {

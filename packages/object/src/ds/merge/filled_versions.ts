@@ -1,6 +1,6 @@
 import { IodType, iodChecksums, recxChecksums } from '@daos/common';
 import type { VosVersion } from '@daos/vos';
-import { MINOR_RESTATED } from '@daos/vos/internal';
+import { MINOR_RESTATED, MINOR_WRITE } from '@daos/vos/internal';
 
 import { partBytes } from '../../ec/parts.js';
 import { PARITY_INDEX } from '../../ec/stripes.js';
@@ -8,7 +8,6 @@ import type { CodedGroup } from '../ec/restore/cells.js';
 import { cutPiece, inBoth, outside, sorted, type Piece, type Run } from '../ec/restore/pieces.js';
 import type { Fill } from './akey_plan.js';
 import { NO_BYTES, overlaps, uppermost, type Claim } from './members.js';
-import { MINOR_FILLED } from './missing_marks.js';
 import type { ReadClaim } from './sources.js';
 
 /** Where a member stores an array's claim. */
@@ -33,7 +32,7 @@ export async function filledVersions(
   const all: Piece[] = [];
   for (const fill of fills) {
     const pieces = await piecesOf(fill, coded, read);
-    const minor = fill.isCoded && fill.isDerived ? MINOR_RESTATED : MINOR_FILLED;
+    const minor = fill.isCoded && fill.isDerived ? MINOR_RESTATED : MINOR_WRITE;
     const lacking = outside(pieces, present);
     // A cell is stored in one record.
     for (const piece of fill.isCoded && lacking.length > 0 ? pieces : lacking) versions.push(extentOf(piece, { epoch, minor }));
@@ -48,7 +47,7 @@ async function singleOf({ member, epoch, version, source }: Fill, coded: CodedGr
   const { bytes: data, form } = (await source?.(read)) ?? { bytes: new Uint8Array(size), form: undefined };
   const checksums =
     form && size > 0 && iodChecksums(form.type, form.chunkBytes, { akey: NO_BYTES, type: IodType.SINGLE, size, recxs: [] }, data);
-  return { ...version, epoch, minor: MINOR_FILLED, size, data, isDamaged: !source, ...(checksums && { checksums }) };
+  return { ...version, epoch, minor: MINOR_WRITE, size, data, isDamaged: !source, ...(checksums && { checksums }) };
 }
 
 async function piecesOf(fill: Fill, coded: CodedGroup | undefined, read: ReadClaim): Promise<Piece[]> {

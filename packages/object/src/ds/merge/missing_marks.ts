@@ -1,14 +1,11 @@
 import { EPOCH_MAX, type Epoch } from '@daos/common';
 import type { VosMark } from '@daos/vos';
-import { MINOR_REPLAY } from '@daos/vos/internal';
+import { MINOR_PUNCH, MINOR_WRITE } from '@daos/vos/internal';
 
 import type { Events } from '../ec/restore/settled.js';
 import type { AkeyPlan } from './akey_plan.js';
 import type { DkeyPlan } from './dkey_plan.js';
 import { ascending, newest, punchEpochs, type Member } from './members.js';
-
-/** The minor epoch of what a merge writes: above the punches of the same transaction, and without a special meaning. */
-export const MINOR_FILLED = MINOR_REPLAY - 1;
 
 /** The incarnation log of an object or a key on one member, with the entries that it is to get. */
 class Log {
@@ -23,7 +20,7 @@ class Log {
 
   punch(epoch: Epoch): void {
     this.punches.push(epoch);
-    this.added.push({ epoch, updateMinor: 0, punchMinor: 1 });
+    this.added.push({ epoch, updateMinor: 0, punchMinor: MINOR_PUNCH });
   }
 
   isCreatedIn(lo: Epoch, hi: Epoch): boolean {
@@ -32,7 +29,7 @@ class Log {
 
   create(epoch: Epoch): void {
     this.creations.push(epoch);
-    this.added.push({ epoch, updateMinor: MINOR_FILLED, punchMinor: 0 });
+    this.added.push({ epoch, updateMinor: MINOR_WRITE, punchMinor: 0 });
   }
 }
 

@@ -8,6 +8,7 @@ import { makeInOrder } from '../make_in_order.js';
 import { Charge, awaitAllowance, isSuperblock } from '../quota.js';
 import { spaceFlagsOf } from '../space_wait.js';
 import { answerOf, type Admitted, type ObjTarget } from '../target.js';
+import { resolve } from './resolve.js';
 import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, isUpdate, TxParts, type TxPart } from './tx_parts.js';
 import { stepsOf, type TxStep } from './tx_steps.js';
 import type { ObjWrite, WriteTask } from '../write.js';
@@ -68,7 +69,7 @@ async function serveOperations(
   if (write.isLeader) for (const place of participants.keys()) tx.at(place);
   const own = tx.at(ownPlace);
   const checks: TxStep[] = [];
-  const modifications: TxStep[] = [];
+  const sent: TxStep[] = [];
   const modifies: ModifiedPart[] = [];
   const reads: ModifiedPart[] = [];
   let hasWaited = coming instanceof Promise;
@@ -79,8 +80,9 @@ async function serveOperations(
     const { kind, oid, dkey } = part.op;
     const key = { oid, dkey: kind === TxOpKind.PUNCH_OBJECT ? undefined : dkey };
     (isCheck(part.op) ? reads : modifies).push(key);
-    (isCheck(part.op) ? checks : modifications).push(...made);
+    (isCheck(part.op) ? checks : sent).push(...made);
   }
+  const modifications = resolve(sent);
   // what was read is looked at before the transaction itself changes it
   const steps = [...checks, ...modifications];
   // meanwhile its handle may have been taken away

@@ -8,6 +8,8 @@ import { readIodsOf } from '../iods.js';
 import { checkPunchKeys, type PunchKeys } from '../punch.js';
 import type { ShardUpdate } from '../quota.js';
 import { objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
+import { reducedContent } from './reduced_content.js';
+import type { Remainder, Resolvable } from './resolve.js';
 import type { TxPart } from './tx_parts.js';
 import { contentOf, vosUpdateOf } from '../update.js';
 import { verifyValues, type ObjContent } from '../verify_values.js';
@@ -17,7 +19,7 @@ const STAMPED_BYTES_MAX = 4096;
 const NO_KEYS: PunchKeys = {};
 
 /** What a transaction does with one shard here. */
-export interface TxStep {
+export interface TxStep extends Resolvable<TxStep> {
   readonly update?: ShardUpdate;
   /** Compares values, before any step is taken. DER_TX_RESTART. */
   readonly expects?: (container: VosObjects, dtx: DtxHandle) => void | Promise<void>;
@@ -66,9 +68,11 @@ function valueSteps(
   return verified ? verified.then(() => steps) : steps;
 }
 
-function updateStep(target: ObjTarget, { unit, flavours }: ObjPart, dkey: Uint8Array, content: ObjContent): TxStep {
+function updateStep(target: ObjTarget, object: ObjPart, dkey: Uint8Array, content: ObjContent): TxStep {
+  const { unit, flavours } = object;
   return {
     update: { oid: unit, flavours, dkey, iods: content.iods },
+    reducedTo: (remainders) => updateStep(target, object, dkey, reducedContent(content, remainders)),
     run: (container, dtx, flags) => container.update(vosUpdateOf(target, unit, flavours, dkey, content, flags, dtx.epoch), dtx),
   };
 }
@@ -81,6 +85,7 @@ function stampedStep(
   dkey: Uint8Array,
   content: ObjContent,
   offset: number,
+  remainders?: readonly Remainder[],
 ): TxStep {
   const { iods, values, checksums } = content;
   const [iod, sent] = [iods[0] as Iod, values[0] as Uint8Array];
@@ -88,14 +93,15 @@ function stampedStep(
     throw new DaosError('INVAL', `an epoch at offset ${offset} needs a value that contains it, of at most ${STAMPED_BYTES_MAX} bytes`);
   }
   return {
-    update: { oid: object.unit, flavours: object.flavours, dkey, iods },
+    update: { oid: object.unit, flavours: object.flavours, dkey, iods: remainders ? reducedContent(content, remainders).iods : iods },
+    reducedTo: (left) => stampedStep(target, admitted, object, dkey, content, offset, left),
     run(container, dtx, flags) {
       const value = Buffer.from(sent);
       value.writeBigUInt64LE(dtx.epoch, offset);
       const stamped = [value, ...values.slice(1)];
       const sums = checksums && [checksummerOf(admitted.handle)?.value(iod, value), ...checksums.slice(1)];
       const update = sums ? { iods, values: stamped, checksums: sums } : { iods, values: stamped };
-      return updateStep(target, object, dkey, update).run(container, dtx, flags);
+      return updateStep(target, object, dkey, remainders ? reducedContent(update, remainders) : update).run(container, dtx, flags);
     },
   };
 }
@@ -108,8 +114,13 @@ function expectStep(_: ObjTarget, { unit: oid, flavours }: ObjPart, dkey: Uint8A
   };
 }
 
-function punchStep({ unit: oid, flavours }: ObjPart, { dkey, akeys }: PunchKeys): TxStep {
-  return { run: (container, dtx) => container.punch({ oid, flavours, epoch: dtx.epoch, flags: 0, dkey, akeys }, dtx) };
+function punchStep(object: ObjPart, keys: PunchKeys, wasWritten = false): TxStep {
+  const [{ unit: oid, flavours }, { dkey, akeys }] = [object, keys];
+  return {
+    punch: { oid, dkey, akeys },
+    afterDroppedWrites: () => punchStep(object, keys, true),
+    run: (container, dtx) => container.punch({ oid, flavours, epoch: dtx.epoch, flags: 0, dkey, akeys, wasWritten }, dtx),
+  };
 }
 
 function readStep(read: VosDtxRead): TxStep {

@@ -12,6 +12,7 @@ interface Covered {
   readonly size: number;
   readonly isDamaged: boolean;
   readonly form: Piece['form'];
+  readonly isRestated: boolean;
 }
 
 /** What is left of a group, and the arithmetic of its class. */
@@ -27,6 +28,8 @@ export class Cells {
   constructor(
     readonly group: CodedGroup,
     private readonly cells: ReadonlyMap<number, SettledDkey>,
+    /** Values have no bytes, and none are computed. */
+    private readonly isOutline = false,
   ) {
     this.numbers = [...cells.keys()].sort((a, b) => a - b);
   }
@@ -58,9 +61,10 @@ export class Cells {
     const used = sound.size >= code.dataCells ? sound : all;
     const [any] = used.values();
     const size = any?.size ?? 1;
-    const bytes = new Uint8Array(size * Number(run.nr));
-    const piece = { ...run, size, bytes, isDamaged: used !== sound, form: any?.form };
+    const bytes = new Uint8Array(this.isOutline ? 0 : size * Number(run.nr));
+    const piece = { ...run, size, bytes, isDamaged: used !== sound, form: any?.form, isRestated: any?.isRestated === true };
     if (used.size < code.dataCells) return this.isGone(name, epoch, run) ? [] : [{ ...piece, isDamaged: true }];
+    if (this.isOutline) return [piece];
     const missing = Array.from({ length: code.dataCells + code.parityCells }, (_, cell) => cell).filter((cell) => !used.has(cell));
     const recovery = code.recoveryOf([lost], missing);
     const sources = recovery.sources.map((cell) => {
@@ -89,6 +93,7 @@ export class Cells {
     if (used.size < code.dataCells) {
       return this.isReplaced(name, epoch) ? undefined : { ...told, size, data: new Uint8Array(size), isDamaged: true };
     }
+    if (this.isOutline) return { ...told, size, isDamaged: used !== sound };
     const sources = new Map([...used].map(([cell, { data: part }]) => [cell, part]));
     const data = partFrom(code, wholeSize, lost, sources);
     const iod = { akey: data.subarray(0, 0), type: IodType.SINGLE, size, recxs: [] };
@@ -141,8 +146,8 @@ export class Cells {
       isDamaged ||= piece.isDamaged;
       at = to;
     }
-    const { size, form } = pieces[i - 1] as Piece;
-    return { parts, size, isDamaged, form };
+    const { size, form, isRestated = false } = pieces[i - 1] as Piece;
+    return { parts, size, isDamaged, form, isRestated };
   }
 }
 

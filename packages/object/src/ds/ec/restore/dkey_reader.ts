@@ -9,6 +9,9 @@ export type ReadMember = (member: number, request: Omit<VosShardExport, 'oid' | 
 /** Of each member so much of a dkey is in memory, or what was written at one epoch. */
 const HISTORY_BYTES_MAX = 2 * 1024 * 1024;
 
+/** What is left out of a history. */
+export type Detail = Required<Pick<VosShardExport, 'withoutData' | 'isOutline'>>;
+
 /** Runs work that needs memory when there is room for it. */
 export type InTurn = <T>(work: () => Promise<T>) => Promise<T>;
 
@@ -18,7 +21,7 @@ export class DkeyReader {
     private readonly readMember: ReadMember,
     private readonly members: readonly number[],
     private readonly key: Uint8Array,
-    private readonly withoutData: boolean,
+    private readonly detail: Detail,
     private readonly inTurn: InTurn,
   ) {}
 
@@ -37,7 +40,7 @@ export class DkeyReader {
   /** So many epochs as there is room for. */
   private async readFrom(wanted: EpochRange): Promise<{ readonly histories: readonly DkeyHistory[]; readonly end: Epoch }> {
     let range = wanted;
-    let found = await this.readRange(range, HISTORY_BYTES_MAX);
+    let found = await this.readRange(range, this.detail.isOutline ? Infinity : HISTORY_BYTES_MAX);
     for (let tries = 0; !found.isWhole; tries++) {
       const smaller = smallerRange(range, found.epochs, tries);
       range = smaller ?? range;
@@ -59,12 +62,12 @@ export class DkeyReader {
   }
 
   private async readOne(member: number, epr: EpochRange, bytesMax: number): Promise<{ rows: VosHistoryRow[]; isWhole: boolean }> {
-    const { key, withoutData } = this;
+    const { key, detail } = this;
     const rows: VosHistoryRow[] = [];
     let bytes = 0;
     let anchor: Uint8Array | undefined;
     do {
-      const part = await this.readMember(member, { epr, dkeys: [key], withoutData, ...(anchor && { anchor }) });
+      const part = await this.readMember(member, { epr, dkeys: [key], ...detail, ...(anchor && { anchor }) });
       for (const row of vosHistoryRows(part)) rows.push(row);
       bytes += part.data.reduce((sum, { length }) => sum + length, part.rows.length);
       anchor = part.next;

@@ -17,6 +17,8 @@ export interface Piece extends Run {
   /** The bytes are not what was written. */
   readonly isDamaged: boolean;
   readonly form: ChecksumForm | undefined;
+  /** Encoding has made it of earlier writes. */
+  readonly isRestated?: boolean;
 }
 
 export const endOf = ({ idx, nr }: Run): bigint => idx + nr;
@@ -69,7 +71,7 @@ export function joined(pieces: readonly Piece[]): Piece[] {
     const group = groups.at(-1);
     const last = group?.at(-1);
     const isNext = last && endOf(last) === piece.idx && last.size === piece.size && last.isDamaged === piece.isDamaged;
-    if (isNext) group?.push(piece);
+    if (isNext && !last.isRestated === !piece.isRestated) group?.push(piece);
     else groups.push([piece]);
   }
   return groups.map((group) => {

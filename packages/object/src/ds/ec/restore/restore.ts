@@ -1,5 +1,7 @@
 import { IodType, recxChecksums, type Epoch } from '@daos/common';
+import { isParityOver } from '@daos/common/internal';
 import type { VosHistoryRow, VosMark, VosVersion } from '@daos/vos';
+import { MINOR_PUNCH, MINOR_RESTATED, MINOR_WRITE } from '@daos/vos/internal';
 
 import { PARITY_INDEX, type Stripes } from '../../../ec/stripes.js';
 import { Cells, type CodedGroup } from './cells.js';
@@ -14,10 +16,12 @@ interface Restored extends SettledAkey {
   readonly isMadeByWrites: boolean;
 }
 
-/** Minor epochs of what an epoch has left: they are not above those that the lost shard had. */
-const PUNCHED = 1;
-const MADE = 1;
-const MADE_AGAIN = 2;
+export interface RestoreOptions {
+  /** A parity shard gets copies of full stripes too, for the repair of a single copy. */
+  readonly isAllCopied?: boolean;
+  /** The histories have no bytes, nor has the result. */
+  readonly isOutline?: boolean;
+}
 
 /**
  * What the shard of a lost cell had of one dkey, told by histories of the others of its group: all that can be read, by cell, of the same range of
@@ -25,17 +29,16 @@ const MADE_AGAIN = 2;
  *
  * Versions come back one by one, so that all snapshots stay as they are. Copies that a shard of parity has tell of all that is in no whole stripe.
  * Parity stands for stripes that were written as a whole at its very epoch: with k cells of that epoch any other is computed. Where no parity is
- * left, all data cells are there: what they hold whole at one epoch gets parity, and of all else copies are made; with `isAllCopied` of
- * everything, for a single copy that is to be made good.
+ * left, all data cells are there: what they hold whole at one epoch gets parity, and of all else copies are made.
  */
 export function restoreDkey(
   group: CodedGroup,
   lost: number,
   histories: ReadonlyMap<number, DkeyHistory>,
   key: Uint8Array,
-  isAllCopied = false,
+  { isAllCopied = false, isOutline = false }: RestoreOptions = {},
 ): VosHistoryRow[] {
-  const cells = new Cells(group, new Map([...histories].map(([cell, history]) => [cell, settle(history)])));
+  const cells = new Cells(group, new Map([...histories].map(([cell, history]) => [cell, settle(history)])), isOutline);
   const isLostParity = cells.isParity(lost);
   const teller = cells.numbers.find((cell) => cells.isParity(cell));
   const told = teller === undefined ? undefined : cells.dkeyAt(teller);
@@ -55,18 +58,11 @@ export function restoreDkey(
       );
   const dkeyWrites = isLostParity ? undefined : kept.flatMap(({ layers }) => [...layers.keys()]);
   if (kept.length === 0 && dkey.size === 0) return [];
-  const isDkeyPunched = (epoch: Epoch): boolean => object.get(epoch)?.isPunched === true || dkey.get(epoch)?.isPunched === true;
-  const rows: VosHistoryRow[] = [
-    { kind: 'dkey', key, marks: marksOf(dkeyWrites ? madeByWrites(dkey, [object], dkeyWrites) : dkey, isDkeyPunched) },
-  ];
+  const rows: VosHistoryRow[] = [{ kind: 'dkey', key, marks: marksOf(dkeyWrites ? madeByWrites(dkey, [object], dkeyWrites) : dkey) }];
   for (const { key: akey, type, events, layers, isMadeByWrites } of kept) {
-    const isPunched = (epoch: Epoch): boolean => isDkeyPunched(epoch) || events.get(epoch)?.isPunched === true;
     const own = isMadeByWrites ? madeByWrites(events, [object, dkey], [...layers.keys()]) : events;
-    rows.push({ kind: 'akey', key: akey, type, marks: marksOf(own, isPunched) });
-    for (const [epoch, layer] of layers) {
-      const minor = isPunched(epoch) ? MADE_AGAIN : MADE;
-      for (const version of versionsOf(epoch, minor, layer)) rows.push({ kind: 'value', version });
-    }
+    rows.push({ kind: 'akey', key: akey, type, marks: marksOf(own) });
+    for (const [epoch, layer] of layers) for (const version of versionsOf(epoch, layer)) rows.push({ kind: 'value', version });
   }
   return rows;
 }
@@ -74,7 +70,7 @@ export function restoreDkey(
 /** What happened to the object, as a shard of its group has it that lost everything. */
 export function restoreObjectMarks(histories: readonly (readonly VosMark[])[]): VosMark[] {
   const object = unionOfEvents(histories.map((marks) => settle({ object: marks, dkey: [], akeys: [] }).object));
-  return marksOf(object, (epoch) => object.get(epoch)?.isPunched === true);
+  return marksOf(object);
 }
 
 /** An akey in the shard of a data cell. */
@@ -86,7 +82,8 @@ function dataOf(cells: Cells, lost: number, name: string, akey: SettledAkey): Re
       addSingle(layers, cells, lost, name, epoch, single);
       continue;
     }
-    const { copies, parity } = layersOf(stripes, pieces);
+    const { copies: all, parity } = layersOf(pieces);
+    const copies = outside(all, stripesOver(stripes, parity, epoch));
     const copied = copies.flatMap((piece) => {
       const held = stripes.heldBy(lost, piece);
       if (!held) return [];
@@ -98,28 +95,29 @@ function dataOf(cells: Cells, lost: number, name: string, akey: SettledAkey): Re
       return [{ ...whole, ...held, bytes: bytes.length === 1 ? (bytes[0] as Uint8Array) : Buffer.concat(bytes) }];
     });
     const own = parity.map((piece) => ({ ...piece, idx: piece.idx - PARITY_INDEX }));
-    // of one epoch are a copy and the parity that was made of it
     const computed = outside(own, copied).flatMap(({ idx, nr, size }) =>
       size === 0 ? [holeOf({ idx, nr })] : cells.compute(lost, name, epoch, { idx, nr }),
     );
     const holes = copies.flatMap((piece) => (piece.size === 0 ? (stripes.cut(piece).whole ?? []) : []));
     const wholes = [...own, ...holes.map((whole) => stripes.heldBy(lost, whole) as Run)];
-    const all = joined(sorted([...copied, ...computed])).flatMap((piece) =>
+    const cut = joined(sorted([...copied, ...computed])).flatMap((piece) =>
       stripes.apart(piece, wholes).map(({ idx, nr }) => cutPiece(piece, idx, nr)),
     );
-    if (all.length > 0) layers.set(epoch, { pieces: all });
+    if (cut.length > 0) layers.set(epoch, { pieces: cut });
   }
   return { ...akey, layers, isMadeByWrites: true };
 }
 
-/** What a shard of parity has of one epoch. A hole under parity was there before: the same transaction has written over it. */
-function layersOf(stripes: Stripes, pieces: readonly Piece[]): { readonly copies: readonly Piece[]; readonly parity: readonly Piece[] } {
+/** What a shard of parity has of one epoch. */
+function layersOf(pieces: readonly Piece[]): { readonly copies: readonly Piece[]; readonly parity: readonly Piece[] } {
   const first = pieces.findIndex(({ idx }) => idx >= PARITY_INDEX);
-  if (first < 0) return { copies: pieces, parity: [] };
-  const parity = pieces.slice(first);
-  const written = parity.flatMap((piece) => (piece.size > 0 ? [stripes.stripesOfParity(piece)] : []));
-  const copies = pieces.slice(0, first).flatMap((piece) => (piece.size === 0 ? outside([piece], written) : [piece]));
-  return { copies, parity };
+  return first < 0 ? { copies: pieces, parity: [] } : { copies: pieces.slice(0, first), parity: pieces.slice(first) };
+}
+
+/** The stripes whose parity lies over the copies of its own epoch. */
+function stripesOver(stripes: Stripes, parity: readonly Piece[], epoch: Epoch): Run[] {
+  const isOver = ({ size }: Piece): boolean => isParityOver({ epoch, isHole: size === 0 }, { epoch, isHole: false });
+  return parity.filter(isOver).map((piece) => stripes.stripesOfParity(piece));
 }
 
 /** An akey in a shard of parity, as another one tells of it. */
@@ -128,8 +126,7 @@ function parityOf(cells: Cells, lost: number, name: string, akey: SettledAkey): 
   for (const [epoch, { pieces, single }] of akey.layers) {
     if (single) addSingle(layers, cells, lost, name, epoch, single);
     else {
-      const { copies, parity } = layersOf(cells.group.stripes, pieces);
-      const own = [...copies, ...parity].flatMap((piece) => {
+      const own = pieces.flatMap((piece) => {
         if (piece.idx < PARITY_INDEX || piece.size === 0) return [cells.soundCopy(name, epoch, piece)];
         const computed = cells.compute(lost, name, epoch, { idx: piece.idx - PARITY_INDEX, nr: piece.nr });
         return computed.map((one) => ({ ...one, idx: piece.idx }));
@@ -200,22 +197,21 @@ function madeByWrites(events: Events, above: readonly Events[], writes: readonly
   return made;
 }
 
-/** `isPunched`: the key itself, or what is above it. */
-function marksOf(events: Events, isPunched: (epoch: Epoch) => boolean): VosMark[] {
+function marksOf(events: Events): VosMark[] {
   return [...events]
     .map(([epoch, event]) => ({
       epoch,
-      updateMinor: event.isMade ? (isPunched(epoch) ? MADE_AGAIN : MADE) : 0,
-      punchMinor: event.isPunched ? PUNCHED : 0,
+      updateMinor: event.isMade ? MINOR_WRITE : 0,
+      punchMinor: event.isPunched ? MINOR_PUNCH : 0,
     }))
     .sort((a, b) => (a.epoch < b.epoch ? -1 : 1));
 }
 
-function versionsOf(epoch: Epoch, minor: number, { pieces, single }: Layer): VosVersion[] {
-  if (single) return [{ ...single, epoch, minor }];
-  return pieces.map(({ idx, nr, size, bytes: data, isDamaged, form }) => {
+function versionsOf(epoch: Epoch, { pieces, single }: Layer): VosVersion[] {
+  if (single) return [{ ...single, epoch, minor: MINOR_WRITE }];
+  return pieces.map(({ idx, nr, size, bytes: data, isDamaged, form, isRestated }) => {
     const recx = { idx, nr };
     const checksums = form && size > 0 ? recxChecksums(form.type, form.chunkBytes, size, recx, data) : undefined;
-    return { epoch, minor, recx, size, data, isDamaged, ...(checksums && { checksums }) };
+    return { epoch, minor: isRestated ? MINOR_RESTATED : MINOR_WRITE, recx, size, data, isDamaged, ...(checksums && { checksums }) };
   });
 }

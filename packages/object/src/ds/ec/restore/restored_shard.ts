@@ -3,7 +3,7 @@ import { vosHistoryRows, type KeyFlavours, type VosExported, type VosHistoryRow,
 
 import { Erasure } from '../../../dc/ec/erasure.js';
 import { objectIdClassBits } from '../../../key_flavours.js';
-import { DkeyReader, historyOf, type InTurn, type ReadMember } from './dkey_reader.js';
+import { DkeyReader, historyOf, type Detail, type InTurn, type ReadMember } from './dkey_reader.js';
 import { PartPacker } from './packer.js';
 import { restoreDkey, restoreObjectMarks } from './restore.js';
 import type { DkeyHistory } from './settled.js';
@@ -35,7 +35,7 @@ interface LostMember {
   readonly isAllCopied: boolean;
 }
 
-type Wanted = Pick<VosShardExport, 'epr' | 'withoutData' | 'anchor'>;
+type Wanted = Pick<VosShardExport, 'epr' | 'withoutData' | 'isOutline' | 'dkeys' | 'anchor'>;
 
 /** Dkeys that are read at a time. */
 const DKEYS_MAX = 4;
@@ -65,9 +65,9 @@ export class RestoredShard {
     }
   }
 
-  async read({ epr, withoutData = false, anchor }: Wanted): Promise<VosExported> {
+  async read({ epr, withoutData = false, isOutline = false, dkeys, anchor }: Wanted): Promise<VosExported> {
     if (!anchor) {
-      this.parts = this.partsOf(epr, withoutData);
+      this.parts = this.partsOf(epr, { withoutData, isOutline }, dkeys);
       this.count = 0;
       this.failure = undefined;
     }
@@ -94,15 +94,15 @@ export class RestoredShard {
     return found.some((part) => marksIn(vosHistoryRows(part)).length > 0);
   }
 
-  private async *partsOf(epr: EpochRange, withoutData: boolean): AsyncGenerator<VosExported> {
+  private async *partsOf(epr: EpochRange, detail: Detail, dkeys: readonly Uint8Array[] | undefined): AsyncGenerator<VosExported> {
     const { members, read, flavours } = this.group;
-    const firsts = await Promise.all(members.map((member) => read(member, { epr, withoutData: true })));
+    const firsts = await Promise.all(members.map((member) => read(member, { epr, withoutData: true, ...(dkeys && { dkeys: [] }) })));
     const marks = restoreObjectMarks(firsts.map((part) => marksIn(vosHistoryRows(part))));
-    const packer = new PartPacker(flavours, withoutData ? punchesOf(marks) : marks);
+    const packer = new PartPacker(flavours, detail.withoutData ? punchesOf(marks) : marks);
     let isEmpty = true;
-    for (const [i, member] of members.entries()) {
-      for await (const keys of this.dkeysOf(member, firsts[i] as VosExported, epr)) {
-        for await (const rows of this.restored(member, keys, epr, withoutData)) {
+    for (const [i, member] of (dkeys ? [undefined] : members).entries()) {
+      for await (const keys of member === undefined ? [dkeys ?? []] : this.dkeysOf(member, firsts[i] as VosExported, epr)) {
+        for await (const rows of this.restored(member, keys, epr, detail)) {
           if (rows.length > 0) isEmpty = false;
           yield* packer.add(rows);
         }
@@ -127,16 +127,16 @@ export class RestoredShard {
     }
   }
 
-  /** Rows of some dkeys of a member, some of which are read ahead. */
+  /** Rows of some dkeys, some of which are read ahead. `member` has listed them, unless the caller has named them. */
   private async *restored(
-    member: number,
+    member: number | undefined,
     keys: readonly Uint8Array[],
     epr: EpochRange,
-    withoutData: boolean,
+    detail: Detail,
   ): AsyncGenerator<VosHistoryRow[]> {
     for (let from = 0; from < keys.length; from += DKEYS_MAX) {
       const begun = keys.slice(from, from + DKEYS_MAX).map((key) => {
-        const rows = this.restoredDkey(member, key, epr, withoutData);
+        const rows = this.restoredDkey(member, key, epr, detail);
         const first = rows.next();
         first.catch(() => undefined);
         return { rows, first };
@@ -148,20 +148,27 @@ export class RestoredShard {
   }
 
   /** Each dkey is on several members: nothing unless it is this one's turn. */
-  private async *restoredDkey(member: number, key: Uint8Array, epr: EpochRange, withoutData: boolean): AsyncGenerator<VosHistoryRow[]> {
+  private async *restoredDkey(
+    member: number | undefined,
+    key: Uint8Array,
+    epr: EpochRange,
+    detail: Detail,
+  ): AsyncGenerator<VosHistoryRow[]> {
+    const { withoutData, isOutline } = detail;
     const { erasure, lost, members, read, inTurn, isAllCopied } = this.group;
     const tellers = erasure.membersOf(key, erasure.parityCells).filter((one) => members.includes(one));
-    if (tellers.length > 0 && tellers[0] !== member) return;
+    const isOthers = (first: number | undefined): boolean => member !== undefined && first !== member;
+    if (tellers.length > 0 && isOthers(tellers[0])) return;
     const heads = tellers.length > 0 ? undefined : await this.headsOf(key, epr);
-    if (heads && !withoutData && members[heads.findIndex(({ dkey }) => dkey.length > 0)] !== member) return;
-    yield* new DkeyReader(read, members, key, withoutData, inTurn).read(epr, (histories) => {
+    if (heads && !withoutData && isOthers(members[heads.findIndex(({ dkey }) => dkey.length > 0)])) return;
+    yield* new DkeyReader(read, members, key, detail, inTurn).read(epr, (histories) => {
       const byCell = new Map(
         histories.map((history, i): [number, DkeyHistory] => {
           const head = heads?.[i];
           return [erasure.cellAt(key, members[i] as number), head ? { ...history, object: head.object, dkey: head.dkey } : history];
         }),
       );
-      const rows = restoreDkey(erasure, erasure.cellAt(key, lost), byCell, key, isAllCopied);
+      const rows = restoreDkey(erasure, erasure.cellAt(key, lost), byCell, key, { isAllCopied, isOutline });
       return withoutData ? punchesIn(rows) : rows;
     });
   }

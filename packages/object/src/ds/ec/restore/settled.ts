@@ -1,5 +1,6 @@
 import { DaosError, IodType, iodChecksumsVerify, isDaosError, recxChecksumsVerify, type Epoch } from '@daos/common';
 import type { VosMark, VosVersion } from '@daos/vos';
+import { MINOR_RESTATED } from '@daos/vos/internal';
 
 import { over, sorted, type Piece } from './pieces.js';
 
@@ -40,8 +41,8 @@ export interface SettledAkey {
 }
 
 /**
- * A history without the order of what one transaction has done, in which each shard counts only its own part: nobody sees what was gone at the end
- * of its own epoch. So histories of several shards can be put together.
+ * A history in which each epoch is resolved: its punches come first, and its writes are disjoint. Engines up to 0.7.0 have instead numbered the
+ * modifications that each shard received, so only settled histories of several shards can be put together.
  */
 export interface SettledDkey {
   readonly object: Events;
@@ -102,7 +103,7 @@ function layerOf(versions: readonly VosVersion[]): Layer {
   for (const version of versions) {
     const { recx, size, data: bytes, checksums: form, minor } = version;
     if (!recx) throw new DaosError('MISC', 'found a single value in an array');
-    const piece = { ...recx, size, bytes, isDamaged: isDamaged(version), form };
+    const piece = { ...recx, size, bytes, isDamaged: isDamaged(version), form, isRestated: minor === MINOR_RESTATED };
     const same = byMinor.get(minor);
     if (same) same.push(piece);
     else byMinor.set(minor, [piece]);
