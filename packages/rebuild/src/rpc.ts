@@ -218,6 +218,17 @@ export const REBUILD_READ_INDEX = defineRpc({
   reply: { parts: f.array(f.struct(readPart)) },
 });
 
+/** As `REBUILD_READ_DOUBTS`, without the bytes and checksums of values. Since 0.8.0. */
+export const REBUILD_READ_OUTLINE = defineRpc({
+  name: 'REBUILD_READ_OUTLINE',
+  module: MODULE,
+  version: VERSION,
+  index: 60,
+  callers: 'servers',
+  request: { ...run, container: f.uuid, parts: f.array(f.struct(wantedPart)) },
+  reply: { parts: f.array(f.struct(readPart)) },
+});
+
 /** The called target still has all that was written to it as a stand-in after this epoch. */
 export const REBUILD_KEPT_SINCE = defineRpc({
   name: 'REBUILD_KEPT_SINCE',

@@ -4,4 +4,5 @@ export { mergeDkey, type MergedGroup } from './merge/merge_dkey.js';
 export { OBJ_REPAIR } from '../rpc/repair.js';
 export { PoolRules } from './ec/pool_rules.js';
 export { OBJ_TARGET } from './target.js';
+export { outdatedDkeys, type ReadOutline } from './ec/restore/outdated.js';
 export { isDamaged } from './ec/restore/settled.js';

@@ -39,39 +39,40 @@ export class LostShards {
 
   /**
    * What others of its group tell of a shard: the first source is the one that has told that it is missing. Undefined when another one tells, too,
-   * and it is for that one to say. Reads throw `SourceLost`.
+   * and it is for that one to say. Each call of the result gives a reader of its own. Reads throw `SourceLost`.
    */
   async restored(
     container: Uuid,
     unit: UnitOid,
     sources: readonly ShardPlace[],
     readSource: ReadSource,
-  ): Promise<RestoredShard | undefined> {
+  ): Promise<(() => RestoredShard) | undefined> {
     const { context } = this;
     const rules = await context.placeRules(container);
     if (!rules) return undefined;
     const flavours = flavoursOf(unit.oid);
-    const restored = new RestoredShard({
-      unit,
-      flavours,
-      cellRecords: rules.cellRecords,
-      shards: sources.map(({ shard }) => shard),
-      read: async (shard, request) => {
-        const source = sources.find((place) => place.shard === shard) as ShardPlace;
-        const there = { ...unit, shard };
-        const retry = context.patience();
-        for (;;) {
-          try {
-            return await readSource(source, there, { ...request, oid: there, flavours });
-          } catch (error) {
-            if (Retry.isSilent(error) || Retry.isDamaged(error)) throw new SourceLost(source, error as DaosError);
-            await retry(error);
+    const restored = (): RestoredShard =>
+      new RestoredShard({
+        unit,
+        flavours,
+        cellRecords: rules.cellRecords,
+        shards: sources.map(({ shard }) => shard),
+        read: async (shard, request) => {
+          const source = sources.find((place) => place.shard === shard) as ShardPlace;
+          const there = { ...unit, shard };
+          const retry = context.patience();
+          for (;;) {
+            try {
+              return await readSource(source, there, { ...request, oid: there, flavours });
+            } catch (error) {
+              if (Retry.isSilent(error) || Retry.isDamaged(error)) throw new SourceLost(source, error as DaosError);
+              await retry(error);
+            }
           }
-        }
-      },
-      inTurn: (work) => this.dkeys.run(work),
-    });
+        },
+        inTurn: (work) => this.dkeys.run(work),
+      });
     const epr = { lo: 0n, hi: context.settings.epoch };
-    return (await restored.hasEarlier(sources[0]?.shard ?? 0, epr)) ? undefined : restored;
+    return (await restored().hasEarlier(sources[0]?.shard ?? 0, epr)) ? undefined : restored;
   }
 }

@@ -13,6 +13,7 @@ import { dsContShard } from '@daos/container/ds';
 import { dsDtx } from '@daos/dtx/ds';
 import { ReqType } from '@daos/engine';
 import { Semaphore, assert, getLogger } from '@daos/gurt';
+import type { ReadOutline } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
 import {
   TierFullError,
@@ -24,12 +25,13 @@ import {
   type VosShardExport,
 } from '@daos/vos';
 
-import { REBUILD_READ_INDEX, type MissingShardMessage } from '../../rpc.js';
+import { REBUILD_READ_INDEX, REBUILD_READ_OUTLINE, type MissingShardMessage } from '../../rpc.js';
 import { ShardSalvage } from '../salvage/shard_salvage.js';
 import { ClientWatch } from './client_watch.js';
 import { digestsAt, forgetMissing, mayHaveEarlierState } from './earlier_state.js';
 import { readList } from './list_calls.js';
 import { LostShards, SourceLost } from './lost_shard.js';
+import { OutdatedCells } from './outdated_cells.js';
 import { isUnreplicated } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { flavoursOf } from './serve_reads.js';
@@ -47,7 +49,7 @@ const { UP, UPIN } = ComponentStatus;
 const log = getLogger('rebuild');
 
 /** Where a shard comes from, for `vosShardCopy`. */
-type CopyOrigin = Pick<VosShardCopy, 'settled' | 'read' | 'digests' | 'written'>;
+type CopyOrigin = Pick<VosShardCopy, 'settled' | 'read' | 'digests' | 'outdated' | 'written'>;
 
 /** Fills the shards that this target is to have: reads its work lists, and copies each from where it can be read. */
 export class Pull {
@@ -56,7 +58,9 @@ export class Pull {
   private readonly reads: ShardReads;
   private readonly indexReads: ShardReads;
   private readonly salvageReads: ShardReads;
+  private readonly outlineReads: ShardReads;
   private readonly lost: LostShards;
+  private readonly outdated: OutdatedCells;
   private readonly copying = new Set<Promise<void>>();
   /** By container: until when what is here goes before a copy; undefined: the container is gone. */
   private readonly settled = new Map<Uuid, Promise<bigint | undefined>>();
@@ -70,7 +74,9 @@ export class Pull {
     this.reads = new ShardReads(xs, pool, run, clients);
     this.indexReads = new ShardReads(xs, pool, run, clients, REBUILD_READ_INDEX);
     this.salvageReads = new ShardReads(xs, pool, run, clients);
+    this.outlineReads = new ShardReads(xs, pool, run, clients, REBUILD_READ_OUTLINE);
     this.lost = new LostShards(context);
+    this.outdated = new OutdatedCells(context);
   }
 
   /** Resolves when all shards are filled. Reports a failure at once, and throws the first when nothing goes on any more. */
@@ -131,7 +137,7 @@ export class Pull {
     if (settled === undefined) return;
     const places = this.sourcesOf(shard);
     if (objectIdIsErasureCoded({ hi: shard.oidHi, lo: shard.oidLo }) && !places.some((place) => place.shard === shard.shard)) {
-      await this.lost.inTurn(() => this.restore(shard, places));
+      await this.lost.inTurn(() => this.restore(shard, places, settled));
       return;
     }
     const salvage = this.salvageOf(shard);
@@ -180,35 +186,33 @@ export class Pull {
   }
 
   /** Fills a shard with what all others of its group tell; goes on without those that cannot be read, as long as the rest will do. */
-  private async restore(shard: MissingShardMessage, places: readonly ShardPlace[]): Promise<void> {
+  private async restore(shard: MissingShardMessage, places: readonly ShardPlace[], aggregatedTo: bigint): Promise<void> {
     const { context, lost } = this;
     const { xs, settings } = context;
     const { container, layoutVersion } = shard;
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
-    // aggregation leaves these objects as they are; what was here before a failure goes
+    const unit = { oid, shard: shard.shard, layoutVersion };
+    // aggregation leaves these objects as they are; what was here before a failure is compared or replaced
     const settled = mayHaveEarlierState(context) ? settings.epoch : 0n;
     const doubts = new VosDoubts();
     const salvage = this.salvageOf(shard);
     const unreadable: SourceLost[] = [];
     for (let sources = places; ;) {
       try {
-        const restored = await lost.restored(
-          container,
-          { oid, shard: shard.shard, layoutVersion },
-          sources,
-          async (source, there, request) => {
-            const part = await this.readOwned(source, container, there, request, salvage);
-            if (this.reads.mayHaveDoubts(container) || salvage?.detached.size) doubts.note(part);
-            return part;
-          },
-        );
-        if (restored) {
+        const open = await lost.restored(container, unit, sources, async (source, there, request) => {
+          const part = await this.readOwned(source, container, there, request, salvage);
+          if (this.reads.mayHaveDoubts(container) || salvage?.detached.size) doubts.note(part);
+          return part;
+        });
+        if (open) {
+          const [restored, outline] = [open(), open()];
           const read = async (request: VosShardExport): Promise<VosExported> => {
             const part = await restored.read(request);
             return doubts.mark(salvage ? await salvage.repair(part) : part);
           };
           await dsContShard(xs, settings.pool, container, async (vos) => {
-            await this.copy(vos, shard, { settled, read });
+            const outdated = () => this.outdated.find(vos, unit, aggregatedTo, (request) => outline.read(request));
+            await this.copy(vos, shard, { settled, read, ...(settled > 0n && !salvage?.detached.size && { outdated }) });
             await salvage?.checkLosses(vos);
           });
         }
@@ -240,10 +244,33 @@ export class Pull {
       // an only replica that stayed here through a failure is older than what the other one has, and no part of it
       settled: isUnreplicated(there) ? 0n : settled,
       read: (request) => this.read(source, container, there, { ...request, verifies }, true),
-      ...(mayHaveEarlierState(context) &&
-        !isUnreplicated(there) && { digests: (request) => digestsAt(context, source, container, request, layoutVersion) }),
+      ...(mayHaveEarlierState(context) && !isUnreplicated(there) && this.comparison(vos, shard, source, settled)),
       written: (part) => reads.written(part),
     });
+  }
+
+  /** How to find out what an earlier state here lacks of the shard at a source. */
+  private comparison(
+    vos: VosContainer,
+    { container, oidHi: hi, oidLo: lo, shard, layoutVersion }: MissingShardMessage,
+    source: ShardPlace,
+    aggregatedTo: bigint,
+  ): Pick<CopyOrigin, 'digests' | 'outdated'> {
+    const { context } = this;
+    const oid = { hi, lo };
+    if (!objectIdIsErasureCoded(oid)) return { digests: (request) => digestsAt(context, source, container, request, layoutVersion) };
+    // the source has the same shard
+    const unit = { oid, shard, layoutVersion };
+    const current: ReadOutline = async (request) => {
+      for (const retry = context.patience(); ;) {
+        try {
+          return await this.readOwned(source, container, unit, { ...request, oid: unit, flavours: flavoursOf(oid) }, undefined);
+        } catch (error) {
+          await retry(error);
+        }
+      }
+    };
+    return { outdated: () => this.outdated.find(vos, unit, aggregatedTo, current) };
   }
 
   /** How much of the part stays in memory is up to the caller. */
@@ -254,7 +281,7 @@ export class Pull {
     request: VosShardExport,
     salvage: ShardSalvage | undefined,
   ): Promise<VosExported> {
-    const reads = salvage?.detached.has(source.targetId) ? this.indexReads : this.reads;
+    const reads = request.isOutline ? this.outlineReads : salvage?.detached.has(source.targetId) ? this.indexReads : this.reads;
     const part = await this.read(source, container, there, request, false, reads);
     reads.written(part);
     return part;

@@ -21,6 +21,7 @@ import {
   REBUILD_READ,
   REBUILD_READ_DOUBTS,
   REBUILD_READ_INDEX,
+  REBUILD_READ_OUTLINE,
   type ReadPart,
   type WantedPart,
 } from '../../rpc.js';
@@ -37,7 +38,7 @@ type Doubts = Pick<VosShardExport, 'isInDoubt'>;
 
 /** Serves other targets that fill shards with what this one has. `checkRun` returns a run's epoch, or throws if this target is not in it. */
 export function serveReads(xs: Xstream, checkRun: (pool: Uuid, run: RunId) => Epoch): void {
-  for (const rpc of [REBUILD_READ, REBUILD_READ_DOUBTS, REBUILD_READ_INDEX]) serveParts(xs, rpc, checkRun);
+  for (const rpc of [REBUILD_READ, REBUILD_READ_DOUBTS, REBUILD_READ_INDEX, REBUILD_READ_OUTLINE]) serveParts(xs, rpc, checkRun);
   xs.handle(
     REBUILD_DIGESTS,
     async (request) => {
@@ -91,7 +92,7 @@ function serveParts(xs: Xstream, rpc: typeof REBUILD_READ, checkRun: (pool: Uuid
           vos,
           loans,
           () => turns.yield(),
-          rpc === REBUILD_READ ? {} : { ...doubtsOf(xs, pool, container), isIndexOnly },
+          rpc === REBUILD_READ ? {} : { ...doubtsOf(xs, pool, container), isIndexOnly, isOutline: rpc === REBUILD_READ_OUTLINE },
         );
         for (const part of wanted) {
           const read = await reader.read(part);
@@ -136,7 +137,7 @@ class ReplyReader {
     private readonly vos: VosContainer,
     private readonly loans: VosLoan[],
     private readonly nextTurn: () => Promise<unknown>,
-    private readonly options: Pick<VosShardExport, 'isInDoubt' | 'isIndexOnly'>,
+    private readonly options: Pick<VosShardExport, 'isInDoubt' | 'isIndexOnly' | 'isOutline'>,
   ) {}
 
   get isFull(): boolean {
