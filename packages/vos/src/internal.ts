@@ -2,7 +2,7 @@
 export { vosChanges, vosChangesBackfill, vosNeedsAggregation, vosTracksChanges, type VosChange } from './changes/changes.js';
 export { vosUndo } from './changes/undo.js';
 export { MINOR_MAX, MINOR_REPLAY } from './ilog/punch_mark.js';
-export { MINOR_PUNCH, MINOR_WRITE } from './order.js';
+export { MINOR_HOLE, MINOR_PUNCH, MINOR_WRITE } from './order.js';
 export { vosShardOverwrite } from './migrate/import.js';
 export { forgetDkey as vosDkeyDiscard } from './migrate/renew.js';
 export { vosPoolDataFault, vosPoolExists, vosPoolShape, type ShardShape } from './shard/lost_data.js';

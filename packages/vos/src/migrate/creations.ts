@@ -3,7 +3,7 @@ import { DaosError, objectIdToString, type Epoch } from '@daos/common';
 import { stateOf } from '../container.js';
 import type { IncarnationLog } from '../ilog/incarnation_log.js';
 import { NO_PUNCH, PunchMark } from '../ilog/punch_mark.js';
-import { MINOR_WRITE, endsWithPunch } from '../order.js';
+import { MINOR_HOLE, MINOR_WRITE, endsWithPunch } from '../order.js';
 import type { VosContainer } from '../types.js';
 import { vosShardExport, type VosShardExport } from './export.js';
 import { vosHistoryPart, vosHistoryRows, type VosHistoryRow, type VosVersion } from './history.js';
@@ -14,7 +14,7 @@ type AkeyRow = VosHistoryRow & { readonly kind: 'akey' };
 
 /**
  * Logs the creations that the values of a range of epochs lack. An update logs none for a key that exists, and a copy may since have
- * brought a punch of that key, or removed its outdated creation. Idempotent.
+ * brought a punch of that key. Idempotent.
  *
  * DER_MISMATCH if a punch hides a write of its own epoch, which no transaction does. DER_INPROGRESS while the range has undecided writes.
  */
@@ -61,10 +61,10 @@ function missingFor(
   const [ofObject = [], ofDkey = [], ofAkey = []] = [object, dkey, akey].map(({ log }) => {
     const state = stateAt(log, epoch, punch);
     punch = state.punch;
-    return state.exists ? [] : [{ epoch, updateMinor: minor, punchMinor: 0 }];
+    return state.exists ? [] : [{ epoch, updateMinor: MINOR_WRITE, punchMinor: 0 }];
   });
   if (punch.hides(epoch, minor)) {
-    if (minor !== MINOR_WRITE) return undefined;
+    if (minor !== MINOR_WRITE && minor !== MINOR_HOLE) return undefined;
     throw new DaosError('MISMATCH', `a punch at epoch ${epoch} hides a write of the same transaction in ${objectIdToString(oid.oid)}`);
   }
   if (ofObject.length + ofDkey.length + ofAkey.length === 0) return undefined;

@@ -209,7 +209,7 @@ export class Update {
           lo: idx,
           hi: idx + nr - 1n,
           epoch: scope.epoch,
-          minor: scope.minor,
+          minor: scope.minorOfExtent(iod.size),
           bound: scope.bound,
           size: iod.size,
         });
@@ -332,7 +332,8 @@ export class Update {
   }
 
   private punchExtent(path: AkeyPath, punch: PunchMark, lo: bigint, hi: bigint): void {
-    const { epoch, minor, owner, view } = this.scope;
+    const { epoch, owner, view } = this.scope;
+    const minor = this.scope.minorOfExtent(0);
     const { extents } = this.container.store;
     if (hi - lo < EXTENT_RECORDS_MAX) return this.scope.write(path, ValueRecord.hole(epoch, minor, lo, hi, owner));
     if (this.fill?.isDeferring) this.fill.defer(epoch);

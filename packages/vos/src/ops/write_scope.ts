@@ -12,6 +12,7 @@ import type { FreshWrites } from '../fresh_writes.js';
 import { lastOf, type AkeyPath, type Head, type KeyPath, type ObjectHead } from '../layout/head.js';
 import type { Heads } from '../layout/heads.js';
 import type { DtxId } from '../dtx/dtx_id.js';
+import { MINOR_HOLE } from '../order.js';
 import type { Store } from '../store.js';
 import type { ObjectPart } from '../contract/requests.js';
 import type { NewerSearch } from './newer_search.js';
@@ -75,6 +76,11 @@ export class WriteScope {
     this.bound = handle.bound;
     this.minor = isReplay ? MINOR_REPLAY : handle.nextMinor(oid, this.intent === Intent.PUNCH);
     if (handle.id) this.set = this.target.timestampSet(handle.id);
+  }
+
+  /** The minor epoch of an extent with records of this size; 0: a hole. */
+  minorOfExtent(size: number): number {
+    return size === 0 && this.handle?.isResolved ? MINOR_HOLE : this.minor;
   }
 
   /** Whose entries in logs are the modification's own; 0: it has no transaction. */

@@ -61,6 +61,60 @@ describe('a copy that is filled while clients modify the object', () => {
     }
   });
 
+  // 0.7.0 numbers the modifications, and applies those that a resolution drops.
+  it.each([false, true])(
+    'ends a dkey in which a numbered transaction has written and punched an akey (it existed: %s)',
+    async (existed) => {
+      const test = await TestPool.create();
+      try {
+        const [source, copy] = [await Rig.in(test), await Rig.in(test)];
+        const [oid, epoch] = [unitOid(1), 2n];
+        const where = { oid, flavours: HASHED, flags: 0, dkey: bytes('name') };
+        const entry = { iods: [single(bytes('akey'), 3)], values: [bytes('abc')] };
+        await source.container.update({ ...where, dkey: bytes(existed ? 'name' : 'other'), epoch: 1n, ...entry });
+        const id = { uuid: uuidFromBytes(new Uint8Array(16).fill(1)), hlc: epoch };
+        const punch = { ...where, epoch, akeys: [bytes('akey')] };
+        await source.container.punch({ ...punch, wasWritten: true }, new DtxHandle({ id, epoch, isResolved: true }));
+        const numbered = new DtxHandle({ id, epoch, modificationCount: 3 });
+        for (let i = 0; i < 2; i++)
+          await copy.container.update({ ...where, dkey: bytes(i === 0 ? 'first' : 'name'), epoch, ...entry }, numbered);
+        await copy.container.punch(punch, numbered);
+        for (const { container } of [source, copy]) await container.dtxCommit([id]);
+        await vosShardCopy(copy.container, {
+          ...{ oid, flavours: HASHED, epoch: 1n, settled: 0n },
+          read: (request) => vosShardExport(source.container, request),
+          retry: (error) => Promise.reject(error as Error),
+        });
+        const { items } = copy.container.listDkeys({ oid, flavours: HASHED, epr: { lo: 0n, hi: epoch }, limit: 9 });
+        expect(items.map((key) => Buffer.from(key).toString()).sort()).toEqual(existed ? ['first'] : ['first', 'other']);
+      } finally {
+        await test.destroy();
+      }
+    },
+  );
+
+  it('fails with DER_MISMATCH if a punch of the source would hide a write of the same transaction', async () => {
+    const test = await TestPool.create();
+    try {
+      const [source, copy] = [await Rig.in(test), await Rig.in(test)];
+      const [oid, epoch] = [unitOid(1), 2n];
+      const where = { oid, flavours: HASHED, flags: 0, dkey: bytes('name'), epoch };
+      const id = { uuid: uuidFromBytes(new Uint8Array(16).fill(1)), hlc: epoch };
+      await source.container.punch(where);
+      const entry = { iods: [single(bytes('akey'), 3)], values: [bytes('abc')] };
+      await copy.container.update({ ...where, ...entry }, new DtxHandle({ id, epoch, isResolved: true }));
+      await copy.container.dtxCommit([id]);
+      const copied = vosShardCopy(copy.container, {
+        ...{ oid, flavours: HASHED, epoch: 1n, settled: 0n },
+        read: (request) => vosShardExport(source.container, request),
+        retry: (error) => Promise.reject(error as Error),
+      });
+      await expect(copied).rejects.toMatchObject({ der: 'MISMATCH' });
+    } finally {
+      await test.destroy();
+    }
+  });
+
   it(
     `is at last like the other one at all epochs, ${SEEDS.length} times`,
     async () => {

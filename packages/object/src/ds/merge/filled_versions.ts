@@ -1,11 +1,11 @@
 import { IodType, iodChecksums, recxChecksums } from '@daos/common';
 import type { VosVersion } from '@daos/vos';
-import { MINOR_RESTATED, MINOR_WRITE } from '@daos/vos/internal';
+import { MINOR_WRITE } from '@daos/vos/internal';
 
 import { partBytes } from '../../ec/parts.js';
 import { PARITY_INDEX } from '../../ec/stripes.js';
 import type { CodedGroup } from '../ec/restore/cells.js';
-import { cutPiece, inBoth, outside, sorted, type Piece, type Run } from '../ec/restore/pieces.js';
+import { cutPiece, inBoth, minorOf, outside, sorted, type Piece, type Run } from '../ec/restore/pieces.js';
 import type { Fill } from './akey_plan.js';
 import { NO_BYTES, overlaps, uppermost, type Claim } from './members.js';
 import type { ReadClaim } from './sources.js';
@@ -32,7 +32,7 @@ export async function filledVersions(
   const all: Piece[] = [];
   for (const fill of fills) {
     const pieces = await piecesOf(fill, coded, read);
-    const minor = fill.isCoded && fill.isDerived ? MINOR_RESTATED : MINOR_WRITE;
+    const minor = minorOf({ size: fill.size, isRestated: fill.isCoded && fill.isDerived });
     const lacking = outside(pieces, present);
     // A cell is stored in one record.
     for (const piece of fill.isCoded && lacking.length > 0 ? pieces : lacking) versions.push(extentOf(piece, { epoch, minor }));

@@ -1,4 +1,5 @@
 import type { Recx } from '@daos/common';
+import { MINOR_HOLE, MINOR_RESTATED, MINOR_WRITE } from '@daos/vos/internal';
 
 /** Records that lie one behind the other. */
 export type Run = Recx;
@@ -19,6 +20,11 @@ export interface Piece extends Run {
   readonly form: ChecksumForm | undefined;
   /** Encoding has made it of earlier writes. */
   readonly isRestated?: boolean;
+}
+
+/** Its place within its epoch. */
+export function minorOf({ size, isRestated }: Pick<Piece, 'size' | 'isRestated'>): number {
+  return isRestated ? MINOR_RESTATED : size === 0 ? MINOR_HOLE : MINOR_WRITE;
 }
 
 export const endOf = ({ idx, nr }: Run): bigint => idx + nr;

@@ -1,13 +1,13 @@
 import { IodType, recxChecksums, type Epoch } from '@daos/common';
 import { isParityOver } from '@daos/common/internal';
 import type { VosHistoryRow, VosMark, VosVersion } from '@daos/vos';
-import { MINOR_PUNCH, MINOR_RESTATED, MINOR_WRITE } from '@daos/vos/internal';
+import { MINOR_PUNCH, MINOR_WRITE } from '@daos/vos/internal';
 
 import { PARITY_INDEX, type Stripes } from '../../../ec/stripes.js';
 import { Cells, type CodedGroup } from './cells.js';
 import { copiesOfCells } from './copies_of_cells.js';
 import { dkeyEvents, unionOfEvents } from './events.js';
-import { cutPiece, holeOf, joined, outside, sorted, type Piece, type Run } from './pieces.js';
+import { cutPiece, holeOf, joined, minorOf, outside, sorted, type Piece, type Run } from './pieces.js';
 import { settle, type DkeyHistory, type Event, type Events, type Layer, type SettledAkey, type SettledDkey } from './settled.js';
 
 /** An akey of the lost shard, before it is written down. */
@@ -209,9 +209,10 @@ function marksOf(events: Events): VosMark[] {
 
 function versionsOf(epoch: Epoch, { pieces, single }: Layer): VosVersion[] {
   if (single) return [{ ...single, epoch, minor: MINOR_WRITE }];
-  return pieces.map(({ idx, nr, size, bytes: data, isDamaged, form, isRestated }) => {
+  return pieces.map((piece) => {
+    const { idx, nr, size, bytes: data, isDamaged, form } = piece;
     const recx = { idx, nr };
     const checksums = form && size > 0 ? recxChecksums(form.type, form.chunkBytes, size, recx, data) : undefined;
-    return { epoch, minor: isRestated ? MINOR_RESTATED : MINOR_WRITE, recx, size, data, isDamaged, ...(checksums && { checksums }) };
+    return { epoch, minor: minorOf(piece), recx, size, data, isDamaged, ...(checksums && { checksums }) };
   });
 }
