@@ -103,22 +103,20 @@ export class EcSystem {
   }
 
   /** An engine aggregates what was written until an epoch, as in the background. */
-  async aggregate(rank: number, hi: Epoch): Promise<void> {
+  async aggregate(rank: number, hi: Epoch, lo = 0n, flags = 0): Promise<void> {
     const { container } = this.targets.at(rank);
     const { hae } = container.query();
-    if (hi > hae) await container.aggregate({ lo: 0n, hi }, { stripeOf: (oid) => this.stripes.get(oid.lo) });
+    if (hi > hae) await container.aggregate({ lo, hi }, { flags, stripeOf: (oid) => this.stripes.get(oid.lo) });
+  }
+
+  /** Encodes the stripes of all objects on one engine. Their cells have the same length. */
+  encodeAll(rank: number, cellRecords: number, upTo: Epoch): Promise<boolean> {
+    return this.encoder(rank, cellRecords).encode(this.targets.at(rank).container, upTo, () => Promise.resolve());
   }
 
   /** Encodes stripes of an object on one engine, each time what was written since. What `rest` throws ends it. */
   encoderOf(obj: DcObject, rank: number): (upTo: Epoch, rest?: () => Promise<void>) => Promise<boolean> {
-    const counts = this.encoded;
-    const encoder = new StripeEncoder({
-      ...this.targets.at(rank).groupHost,
-      mapVersion: () => this.map.version,
-      rulesOf: () => this.rulesOf(obj),
-      encoded: (stripes) => void (counts.stripes += stripes),
-      failed: () => void counts.failed++,
-    });
+    const encoder = this.encoder(rank, obj.erasure?.stripes.shape.cellRecords ?? 0);
     return async (upTo, rest = () => Promise.resolve()) => {
       // cells of another object may have another length
       const container = Object.create(this.targets.at(rank).container) as VosContainer;
@@ -129,6 +127,17 @@ export class EcSystem {
       };
       return encoder.encode(container, upTo, rest);
     };
+  }
+
+  private encoder(rank: number, cellRecords: number): StripeEncoder {
+    const counts = this.encoded;
+    return new StripeEncoder({
+      ...this.targets.at(rank).groupHost,
+      mapVersion: () => this.map.version,
+      rulesOf: () => Promise.resolve({ placement: new Placement(this.map), faultLevel: 1, cellRecords }),
+      encoded: (stripes) => void (counts.stripes += stripes),
+      failed: () => void counts.failed++,
+    });
   }
 
   /** Resolves when every engine knows what became of all transactions. */

@@ -46,12 +46,16 @@ export class ByteComparison {
       this.wrong.add(suspect.version);
       return;
     }
-    if (mismatched.length > 0)
-      this.isUnverified ||= !(await this.isConfirmed(
-        sources,
-        cells.filter((cell) => !mismatched.includes(cell)),
-      ));
-    for (const { version } of mismatched) this.wrong.add(version);
+    if (mismatched.length === 0) return;
+    const isConfirmed = await this.isConfirmed(
+      sources,
+      cells.filter((cell) => !mismatched.includes(cell)),
+    );
+    this.isUnverified ||= !isConfirmed;
+    // Up to 0.7.0, a cell of an encoded stripe could be reconstructed from a stale copy. Unlike the others, it is not marked as encoded.
+    const reconstructed = cells.filter(({ isDerived }) => !isDerived);
+    const isLocated = isConfirmed && mismatched.length === 1 && reconstructed.length === 1;
+    for (const { version } of isLocated ? reconstructed : mismatched) this.wrong.add(version);
   }
 
   /** Whether parity or a checksum confirms the data among members that agree. */

@@ -1,4 +1,5 @@
 import { outside } from '../ec/restore/pieces.js';
+import { nameOf } from '../ec/restore/settled.js';
 import type { AkeyPlan, Fill } from './akey_plan.js';
 import { groupBy, uppermost, within } from './members.js';
 
@@ -18,6 +19,10 @@ export function mayUndoDeletion(plan: AkeyPlan): boolean {
 
 /** A deletion would have removed the member's older versions of the range too. */
 function isTraceless({ akey }: AkeyPlan, fill: Fill): boolean {
+  // A rebuild of 0.7.0 or earlier may have put a punch of the same transaction over the write.
+  const stored = fill.member.history.akeys.find(({ key }) => nameOf(key) === akey.name)?.versions;
+  if (stored?.some(({ epoch }) => epoch === fill.epoch) && akey.claimsAt(fill.epoch).every(({ member }) => member !== fill.member))
+    return false;
   const own = within(fill.member.claims.get(akey.name) ?? [], fill);
   const older = own.filter(({ epoch, lane }) => epoch <= fill.epoch && (fill.isCoded || lane === fill.lane));
   return outside([fill], uppermost(older.map((claim) => ({ ...claim, lane: 0 })))).length > 0;
