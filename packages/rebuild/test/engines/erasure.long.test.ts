@@ -1,7 +1,7 @@
 import { IodType, type Epoch, type Iod } from '@daos/common';
 import { dcContCreateSnapshot, type DcCont } from '@daos/container/dc';
-import { dcObjFetch, dcObjPunchAkeys, dcObjUpdate, type DcObject } from '@daos/object/dc';
-import { seededRandom } from '@daos/gurt';
+import { dcObjFetch, dcObjListDkeys, dcObjPunchAkeys, dcObjPunchDkey, dcObjUpdate, dcObjVerify, type DcObject } from '@daos/object/dc';
+import { forEachLimit, seededRandom } from '@daos/gurt';
 import type { DcPool } from '@daos/pool/dc';
 import { dsPoolSvcExclude, dsPoolSvcReint } from '@daos/pool/ds';
 
@@ -98,6 +98,36 @@ describe('an erasure-coded object in a pool without a spare engine', () => {
     cont = await codedContainer(pool, CELL_BYTES);
   }, 180_000);
   afterEach(() => engines.stop(), 180_000);
+
+  it.each([false, true])('gives an engine that returns only the dkeys that it has missed (replaced meanwhile: %s)', async (isReplaced) => {
+    const obj = codedObject(cont, 1);
+    // more than are compared at a time
+    const dkeys = Array.from({ length: 600 }, (_, i) => Buffer.from(`dkey ${i}`));
+    const write = (dkey: Buffer, byte: number) => dcObjUpdate(obj, dkey, [array(0, 2 * CELL_BYTES)], [Buffer.alloc(2 * CELL_BYTES, byte)]);
+    await forEachLimit(dkeys, 32, (dkey) => write(dkey, 1));
+    const snapshot = await dcContCreateSnapshot(cont);
+    const { xs } = engines.engine(0);
+    await dcObjVerify(obj);
+    await engines.stopRank(2);
+    const { mapVersion: without } = await dsPoolSvcExclude(xs, engines.svc, [{ rank: 2 }]);
+    await pool.query({ bits: 0, timeoutMs: 60_000 });
+    for (const dkey of [dkeys[7]!, Buffer.from('new')]) await write(dkey, 2);
+    await dcObjPunchDkey(obj, dkeys[8]!);
+    if (isReplaced) {
+      await engines.run(RebuildOp.REBUILD, without);
+      await engines.finish();
+    }
+    await engines.restartRank(2);
+    await engines.patiently(() => engines.call(2, REBUILD_DISCARD, { pool: engines.pool, targets: [0], spared: [], keepsReplicas: true }));
+    const { mapVersion } = await dsPoolSvcReint(xs, engines.svc, [{ rank: 2 }]);
+    const { bytes } = await engines.run(RebuildOp.REBUILD, mapVersion);
+    await engines.finish();
+    await pool.query({ bits: 0, timeoutMs: 60_000 });
+    // both versions of the overwritten dkey, the new one, and what the snapshot has of the punched one
+    expect(Number(bytes)).toBe(4 * CELL_BYTES);
+    for (const epoch of [snapshot, undefined]) await dcObjVerify(obj, { epoch });
+    expect((await dcObjListDkeys(obj, { limit: 1000 })).items).toHaveLength(dkeys.length);
+  });
 
   it.each([false, true])(
     'is whole again on an engine that returns with what it had (replaced meanwhile: %s)',

@@ -1,4 +1,5 @@
-import { isDaosError, type Epoch, type UnitOid, type Uuid } from '@daos/common';
+import type { Epoch, UnitOid, Uuid } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 import { dsContSnapshots } from '@daos/container/internal';
 import { outdatedDkeys, type ReadOutline } from '@daos/object/internal';
 import { vosShardExport, type VosContainer } from '@daos/vos';
@@ -23,7 +24,7 @@ export class OutdatedCells {
       yield* outdatedDkeys({ unit, cellRecords: rules.cellRecords, snapshots, aggregatedTo, epoch: context.settings.epoch, own, current });
     } catch (error) {
       // An engine of 0.7.0 serves no outlines.
-      if (!isDaosError(error, 'UNREG')) throw error;
+      if (!isUnknownRpc(error)) throw error;
       yield undefined;
     }
   }

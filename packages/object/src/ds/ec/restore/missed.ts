@@ -1,6 +1,6 @@
 import type { Epoch } from '@daos/common';
 
-import { ascending, newest, punchEpochs, uppermost, type Claim, type Member } from '../../merge/members.js';
+import { ascending, newest, overlaps, punchEpochs, uppermost, type Claim, type Member } from '../../merge/members.js';
 import { endOf, wholeCells } from './pieces.js';
 import type { Events } from './settled.js';
 
@@ -79,8 +79,12 @@ class Akey {
   lacksChangesAbove(floor: Epoch, current: Akey): boolean {
     const own = new Set([...this.writes, ...this.punches]);
     const isMissing = (epoch: Epoch): boolean => epoch > floor && !own.has(epoch);
-    const wouldHide = (punch: Epoch): boolean => this.unpunchedAt(punch).length > 0;
-    return current.writes.some(isMissing) || current.punches.filter(isMissing).some(wouldHide);
+    const wouldHide = (punch: Epoch, hole?: Claim): boolean =>
+      this.unpunchedAt(punch).some((claim) => claim.size > 0 && (!hole || (hole.lane === claim.lane && overlaps(hole, claim))));
+    return (
+      current.claims.some((claim) => isMissing(claim.epoch) && (claim.size > 0 || wouldHide(claim.epoch, claim))) ||
+      current.punches.some((punch) => isMissing(punch) && wouldHide(punch))
+    );
   }
 
   private unpunchedAt(view: Epoch): Claim[] {
