@@ -1,0 +1,3 @@
+import { exploreAll } from './schedules.js';
+
+exploreAll('RP_2G1');

@@ -1,0 +1,52 @@
+import { Explorer } from './explorer.js';
+import { Op, historiesOf } from './operations.js';
+import { AT_EVERY_POINT, CLASSES, casesOf, explore } from './schedules.js';
+
+const OPERATIONS = [Op.put, Op.across, Op.stripe, Op.tail, Op.punchSingle, Op.punchDkey];
+
+// The suite `histories` runs all operations, longer sequences and more schedules.
+describe.each(CLASSES)('small histories of %s', (className) => {
+  it('read like the model after every sequence of two operations', async () => {
+    const explorer = new Explorer(className);
+    await explore(explorer, { operations: OPERATIONS, length: 2, schedules: [AT_EVERY_POINT], losesOne: true });
+    expect(explorer.counts.copiedValues).toBeGreaterThan(0);
+    expect(explorer.counts.encodedStripes > 0).toBe(className !== 'RP_2G1');
+  });
+
+  it.each([
+    ['a write to one cell beside the punch of the last akey of another', [[Op.put], [Op.tail, Op.punchSingle]]],
+    ['a write over a hole of the same transaction', [[Op.stripe], [Op.punchExtent, Op.across]]],
+    ['a write over a wide hole of the same transaction', [[Op.stripe], [Op.punchWide, Op.tail]]],
+  ] as const)('keep %s during a rebuild', async (_, history) => {
+    const explorer = new Explorer(className);
+    const cases = casesOf([history], [[0], [1], [explorer.width - 1]]);
+    await explorer.run(cases, [[], ['leave', 'wipe', 'begin'], ['finish']]);
+    await explorer.run(cases, [['leave', 'wipe', 'begin'], [], ['finish']]);
+    expect(explorer.failures).toEqual([]);
+  });
+
+  it('keep a write to a returning shard whose key was punched during its absence', async () => {
+    const explorer = new Explorer(className);
+    const histories = [Op.punchArray, Op.punchDkey, Op.punchObject].map((punch) => [[Op.stripe], [punch], [Op.across]]);
+    const cases = casesOf(histories, [[0], [1], [explorer.width - 1]]);
+    await explorer.run(cases, [[], ['leave'], ['begin'], ['finish']]);
+    await explorer.run(cases, [[], ['leave'], ['aggregate', 'begin'], ['finish']]);
+    expect(explorer.failures).toEqual([]);
+  });
+
+  it('remove from a returning shard a dkey that the others have punched and aggregated away', async () => {
+    const explorer = new Explorer(className);
+    const histories = [Op.punchArray, Op.punchDkey].map((punch) => [[Op.stripe], [punch]]);
+    await explorer.run(casesOf(histories, [[0], [1], [explorer.width - 1]]), [[], ['leave'], ['aggregate', 'begin', 'finish']]);
+    expect(explorer.failures).toEqual([]);
+  });
+
+  it('copy nothing to a returning shard that has missed nothing', async () => {
+    const explorer = new Explorer(className);
+    const histories = [...historiesOf([Op.putLarge, Op.across, Op.stripe, Op.tail, Op.punchPart], 2)].filter(({ length }) => length === 2);
+    const cases = casesOf(histories, [[0], [1], [explorer.width - 1]]);
+    await explorer.run(cases, [[], ['snapshot'], ['leave', 'begin', 'finish']]);
+    await explorer.run(cases, [[], [], ['encode', 'aggregate', 'leave', 'begin', 'finish']]);
+    expect([explorer.failures, explorer.counts.copiedValues]).toEqual([[], 0]);
+  });
+});
