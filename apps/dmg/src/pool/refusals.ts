@@ -20,8 +20,8 @@ const REASONS: readonly (readonly [Change, string, string])[] = [
   [
     'reintegrate',
     'DER_NO_PERM',
-    'The rank missed the writes made while it was excluded. Set the pool property reintegration:data_sync so that reintegration ' +
-      'rebuilds its data',
+    'The rank may lack data, and the pool copies none with reintegration:no_data_sync. Set the pool property reintegration:data_sync ' +
+      'so that reintegration rebuilds its data',
   ],
 ];
 

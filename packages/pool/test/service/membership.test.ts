@@ -137,6 +137,28 @@ describe('members of a pool', () => {
     expect(statesOf(fixture.service.map, 2)).toEqual([UPIN, UPIN]);
   });
 
+  it.each<[string, ...[MapOp, number][]]>([
+    ['was drained', [MapOp.DRAIN, 1], [MapOp.FINISH_REBUILD, 1]],
+    ['was rebuilt along with a drain', [MapOp.EXCLUDE, 1], [MapOp.DRAIN, 2], [MapOp.FINISH_REBUILD, 1], [MapOp.FINISH_REBUILD, 2]],
+    ['is being rebuilt along with a drain', [MapOp.EXCLUDE, 1], [MapOp.DRAIN, 2]],
+  ])('does not take back without a copy a rank that %s (DER_NO_PERM)', async (_, ...steps) => {
+    await fourNodes({ props: [noDataSync] });
+    for (const [op, rank] of steps) await change(op, [{ rank }]);
+    const version = fixture.service.mapVersion;
+    await expect(change(MapOp.REINT, [{ rank: 1 }])).rejects.toThrow(/DER_NO_PERM.*rank 1 .*set reintegration:data_sync/);
+    expect(fixture.service.mapVersion).toBe(version);
+  });
+
+  it('does not end the refill of one target by taking back another of its rank without a copy', async () => {
+    await fourNodes();
+    await change(MapOp.EXCLUDE, [{ rank: 1, targets: [0] }]);
+    await change(MapOp.REINT, [{ rank: 1, targets: [0] }]);
+    await poolSetProps(fixture.service, fixture.op(), [noDataSync]);
+    await change(MapOp.EXCLUDE, [{ rank: 1, targets: [1] }]);
+    await expect(change(MapOp.REINT, [{ rank: 1 }])).rejects.toMatchObject({ der: 'NO_PERM' });
+    expect(statesOf(fixture.service.map, 1)).toEqual([UP, DOWN]);
+  });
+
   it('excludes what is being drained or filled as if that had not begun', async () => {
     await fourNodes();
     await change(MapOp.DRAIN, [{ rank: 1 }]);

@@ -78,7 +78,7 @@ export function isLeftOut(map: PoolMap, { status, rank }: PoolTarget): boolean {
 }
 
 /** Data have to be somewhere, and to have somewhere to go: a pool keeps a target that serves and one that stays. */
-function checkHasPlaces(map: PoolMap): void {
+export function checkHasPlaces(map: PoolMap): void {
   const { UP, UPIN } = ComponentStatus;
   if (map.targetsInService().length > 0 && map.targetsByStatus(UPIN | UP).length > 0) return;
   throw new DaosError('INVAL', 'the pool would have no target left for its data');
@@ -122,17 +122,26 @@ function apply(map: PoolMap, op: MapOp, ids: readonly number[], source: MapChang
   return { map: changed, rebuildVersion: MOVING.includes(op) ? changedVersion : 0 };
 }
 
-/** DER_NO_PERM for a target that was out while the pool was written to: it would bring old data back. */
+/**
+ * DER_NO_PERM unless the excluded targets hold exactly what the layout will expect of them: nothing was written since they left, and no
+ * data has moved. Every rebuild that finishes makes all excluded targets DOWNOUT, so none has finished since a DOWN one left.
+ */
 function checkMissedNothing(map: PoolMap, ids: readonly number[], readOnlyVersion: number): void {
+  const isMoving = map.targetsByStatus(ComponentStatus.UP | ComponentStatus.DRAIN).length > 0;
   for (const id of ids) {
     const target = map.targetById(id);
-    if (!target || !isExcluded(target) || target.failSeq > readOnlyVersion) continue;
-    throw new DaosError(
-      'NO_PERM',
-      `rank ${target.rank} missed writes made before the pool was set to reintegration:no_data_sync; set reintegration:data_sync to ` +
-        'rebuild its data',
-    );
+    if (!target || !isExcluded(target)) continue;
+    if (target.failSeq <= readOnlyVersion) throw needsCopy(target.rank, 'may have missed writes');
+    if (isMoving || target.status !== ComponentStatus.DOWN) throw needsCopy(target.rank, 'has missed a movement of data');
   }
+}
+
+/** The refusal of a reintegration without a copy. */
+export function needsCopy(ranks: number | readonly number[], reason: string): DaosError {
+  return new DaosError(
+    'NO_PERM',
+    `rank ${ranks} ${reason}, and reintegration:no_data_sync copies nothing; set reintegration:data_sync to rebuild its data`,
+  );
 }
 
 /** DER_NONEXIST for a rank or target that the pool has not, when the administrator names it. */
