@@ -3,6 +3,7 @@ export { lackOfRoom } from './disk_room.js';
 export { FEATURE_LEVEL, FEATURE_LEVELS, FeatureLevel, RECORDED_LEVEL_MIN, type PoolMigration } from './feature_level.js';
 export { PoolFeatures, featuresOf, isUnknownRpc, needsLevel, olderServerError, orEarlier } from './older_peers.js';
 export { isParityOver } from './erasure_order.js';
+export { ClassTooWide } from './object/object_id_generate.js';
 export { hedged, type HedgeRules } from './hedged.js';
 export { isExcluded, isInService, isReturning, isServing } from './pool_map/target_status.js';
 export { isExtraProperty, isQuotaProperty } from './property/container_property.js';

@@ -25,6 +25,7 @@ const ERRNO_BY_DER: Partial<Record<DerName, ErrnoName>> = {
   REC2BIG: 'E2BIG',
   EXIST: 'EEXIST',
   UNREACH: 'EHOSTUNREACH',
+  DOMAIN: 'ENODEV',
   NOSPACE: 'ENOSPC',
   QUOTA_LIMIT: 'EDQUOT',
   ALREADY: 'EALREADY',

@@ -1,6 +1,6 @@
 import type { ArrayObject, Container, DaosObject, FileMetrics, NearIds, Transaction, Tx } from '@daos/client';
 import { DaosError, objectClassParse, objectIdClassId, objectIdEncode, type Epoch, type ObjectId } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
+import { ClassTooWide, orEarlier } from '@daos/common/internal';
 
 import { DfsError, errorOfCall } from './error.js';
 import { FolderCache } from './folder_cache.js';
@@ -181,8 +181,13 @@ export class FileSystem {
     return nearIds.choose(oid, entry, () => this.oids.nextAllocated());
   }
 
+  /** DER_DOMAIN, which becomes ENODEV, if the pool is too small for the class: no argument of the call is at fault. */
   private oidFrom(user: ObjectId, parent: Pick<Inode, 'objectClass'>, kind: ObjectKind): ObjectId {
-    return this.container.generateOid(user, kind.isFile ? OTYPE_FILE : OTYPE_DIRECTORY, classOf(this.superblock, parent, kind));
+    try {
+      return this.container.generateOid(user, kind.isFile ? OTYPE_FILE : OTYPE_DIRECTORY, classOf(this.superblock, parent, kind));
+    } catch (error) {
+      throw error instanceof ClassTooWide ? new DaosError('DOMAIN', error.detail, { cause: error }) : error;
+    }
   }
 }
 

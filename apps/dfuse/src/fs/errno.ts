@@ -36,8 +36,8 @@ export function errnoOf(error: unknown): number | undefined {
     disconnections.run('', () => log.error(`the mount is disconnected: ${cause.detail}`));
     return ERRNO.ENOTCONN;
   }
-  // The errno does not say whether the pool or a disk is full, which quota is reached, or that a rollback is running.
-  if (isDaosError(cause, 'NOSPACE', 'QUOTA_LIMIT', 'BUSY'))
+  // The errno does not say whether the pool or a disk is full, which quota is reached, that a rollback is running, or what a class needs.
+  if (isDaosError(cause, 'NOSPACE', 'QUOTA_LIMIT', 'BUSY', 'DOMAIN'))
     refusals.run(cause.der, () => log.error(`a request was refused: ${cause.message}`));
   const { errno } = (isDaosError(error) ? asErrno(error) : error) as { errno?: unknown };
   return typeof errno === 'number' ? Math.abs(errno) : undefined;

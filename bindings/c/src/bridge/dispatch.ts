@@ -63,8 +63,8 @@ export async function dispatch(frame: Frame): Promise<void> {
 
 function statusOf(name: string, error: unknown): number {
   const cause = error instanceof DfsError ? error.cause : error;
-  // A C program prints only the code, which does not say where the agent was looked for.
-  if (isDaosError(cause, 'AGENT_COMM')) process.stderr.write(`libdaos: ${cause.detail}\n`);
+  // A C program prints only the code, which does not say where the agent was looked for, or what a class needs.
+  if (isDaosError(cause, 'AGENT_COMM', 'DOMAIN')) process.stderr.write(`libdaos: ${cause.detail}\n`);
   if (error instanceof DfsError && isPosix(name)) return error.errno;
   if (!isDaosError(error)) process.stderr.write(`libdaos: ${name} failed unexpectedly: ${inspect(error)}\n`);
   const { der, status } = isDaosError(error) ? error : new DaosError('MISC');

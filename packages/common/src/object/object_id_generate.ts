@@ -42,6 +42,13 @@ export interface FittedClass {
   readonly classId: number;
 }
 
+/** The pool has too few targets or fault domains for a new object of a class. DER_INVAL, as in DAOS. */
+export class ClassTooWide extends DaosError {
+  constructor({ name }: ObjectClass, need: string, remedy: string) {
+    super('INVAL', `object class ${name} needs ${need}; ${remedy}, or choose a class with fewer shards`);
+  }
+}
+
 function fitted(objectClass: ObjectClass, redundancy: number, groupField: number): FittedClass {
   return { objectClass, redundancy, groupField, classId: redundancy * 2 ** 24 + groupField };
 }
@@ -79,13 +86,12 @@ function checkFit(found: ObjectClass, groups: number, space: ClassSpace): void {
   if (found.kind === 'rp' && groups === 1) return;
   if (groups * found.groupSize > space.targetCount + (space.drainingCount ?? 0)) {
     const needed = groups * found.groupSize;
-    throw new DaosError('INVAL', `object class ${found.name} needs ${needed} targets, the pool has ${space.targetCount}`);
+    throw new ClassTooWide(found, `${needed} targets, the pool has ${space.targetCount} in service`, 'reintegrate or add ranks');
   }
 }
 
 function tooFewDomains(found: ObjectClass, space: ClassSpace): DaosError {
-  const text = `object class ${found.name} needs ${found.groupSize} fault domains, the pool has ${space.domainCount}`;
-  return new DaosError('INVAL', text);
+  return new ClassTooWide(found, `${found.groupSize} fault domains, the pool has ${space.domainCount}`, 'extend the pool');
 }
 
 function wantedGroups(type: number, hint: number, targetCount: number): number {

@@ -1,4 +1,4 @@
-import { isDaosError, objectClassParse, objectIdType, type Epoch, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdType, type Epoch, type ObjectId } from '@daos/common';
 import { forEachLimit } from '@daos/gurt';
 
 import { entryExpect, entryInsert, type FoundEntry, type WholeEntry } from '../entry.js';
@@ -197,12 +197,10 @@ export async function adoptObject(fs: FileSystem, spot: Spot, oid: ObjectId, opt
 
 /** A pool with excluded ranks may have too few targets for a new object of the class. That is no error if the entry exists already. */
 async function newOidAt(fs: FileSystem, spot: Spot, syscall: string, kind: ObjectKind): Promise<ObjectId> {
-  const { className } = kind;
   try {
     return await fs.newOid(spot.parent, kind);
   } catch (error) {
-    const isUnfit = isDaosError(error, 'INVAL') && (!className || objectClassParse(className) !== undefined);
-    const found = isUnfit && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));
+    const found = isDaosError(error, 'DOMAIN') && !spot.mustBeDirectory && (await findEntry(fs, spot.folder, spot.name));
     throw found ? new NameTaken(syscall, spot.path, found) : error;
   }
 }
