@@ -156,8 +156,8 @@ function pool(method: number, body: Uint8Array): Uint8Array {
     }
     case MgmtMethod.POOL_EXCLUDE:
     case MgmtMethod.POOL_DRAIN: {
-      const { id, rank } = PoolDrainReq.decode(body);
-      return changePool(id, (now) => ({ ...now, disabled: [...now.disabled, rank] }));
+      const { id, rank, dryRun } = PoolDrainReq.decode(body);
+      return changePool(id, (now) => (dryRun ? now : { ...now, disabled: [...now.disabled, rank] }));
     }
     case MgmtMethod.POOL_REINT: {
       const { id, rank, tierBytes } = PoolReintReq.decode(body);

@@ -338,6 +338,15 @@ export const CONT_PLACEMENT_FETCH = defineServiceRpc({
   request: { container: f.uuid },
   reply: { redundancyLevel: f.u32, cellRecords: f.u32 },
 });
+/** Server to server: the classes of the objects that the working targets of a rank store. Engines of 0.7.0 do not know it. */
+export const CONT_TGT_CLASSES = defineRpc({
+  ...cont,
+  name: 'CONT_TGT_CLASSES',
+  index: 200,
+  callers: 'servers',
+  request: { pool: f.uuid },
+  reply: { containers: f.array(f.struct({ uuid: f.uuid, classIds: f.array(f.u32) })) },
+});
 /** Server to server: a target queries a container's health under the leader's pool map, whose version is `mapVersion`. */
 export const CONT_HEALTH_FETCH = defineServiceRpc({
   ...cont,

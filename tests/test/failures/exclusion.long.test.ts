@@ -53,7 +53,7 @@ describe('objects with copies', () => {
       await put('before');
       for (const step of steps) {
         const [what = '', rank = ''] = step.split(' ');
-        await dmgPool(what, 'course', `--ranks=${rank}`);
+        await dmgPool(what, 'course', `--ranks=${rank}`, ...(what === 'drain' ? ['--force'] : []));
         await put(`after ${step}`);
       }
       for (const kv of objects) {

@@ -14,7 +14,8 @@ export async function runExclude(context: VerbContext): Promise<VerbResult> {
 
 /** `dmg pool drain`. */
 export async function runDrain(context: VerbContext): Promise<VerbResult> {
-  return changeRanks(context, 'drain', (client, id, params) => poolDrain(client, id, params, { signal: context.signal }));
+  const force = context.options.force === true;
+  return changeRanks(context, 'drain', (client, id, params) => poolDrain(client, id, { ...params, force }, { signal: context.signal }));
 }
 
 /** `dmg pool reintegrate`. */

@@ -130,7 +130,7 @@ export const POOL_GROUP: CliGroup = {
     {
       name: 'drain',
       description: 'drain ranks: migrate their data to other ranks',
-      options: [RANKS, TARGETS],
+      options: [RANKS, TARGETS, { flags: '-f, --force', description: 'drain even if it lowers the redundancy of stored data' }],
       args: [POOL],
       run: async (context) => (await import('./change_ranks.js')).runDrain(context),
     },

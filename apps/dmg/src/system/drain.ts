@@ -11,7 +11,8 @@ export async function run(context: VerbContext, reintegrate: boolean): Promise<V
   const name = `system ${reintegrate ? 'reintegrate' : 'drain'} failed`;
   try {
     const selection = namedMembers(context);
-    const pools = await withControl(context, (client) => systemDrain(client, { ...selection, reintegrate }));
+    const force = context.options.force === true;
+    const pools = await withControl(context, (client) => systemDrain(client, { ...selection, reintegrate, force }));
     context.io.print(pools.length === 0 ? 'No pool ranks processed\n' : poolRanksTable(pools));
     noticeReasons(context.io, reintegrate ? 'reintegrate' : 'drain', pools);
     const json = { responses: pools.length === 0 ? null : pools.map(poolRanksJson) };

@@ -71,7 +71,7 @@ export const SYSTEM_GROUP: CliGroup = {
     {
       name: 'drain',
       description: 'drain ranks from all pools',
-      options: SELECTION_OPTIONS,
+      options: [...SELECTION_OPTIONS, { flags: '-f, --force', description: 'drain even if it lowers the redundancy of stored data' }],
       run: async (context) => (await import('./drain.js')).run(context, false),
     },
     {

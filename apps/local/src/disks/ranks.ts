@@ -103,9 +103,11 @@ export class Ranks implements Disposable {
     for (const pool of await this.poolsOn(rank)) await this.change(() => poolExclude(this.client, pool, { ranks: [rank] }, STEP));
   }
 
+  /** Forced: a disk is drained for its replacement, which restores the redundancy. */
   async drain(rank: number, onProgress: (text: string) => void): Promise<void> {
     for (const pool of await this.poolsOn(rank)) {
-      if ((await this.stateOf(pool, rank)) === 'up_in') await this.change(() => poolDrain(this.client, pool, { ranks: [rank] }, STEP));
+      if ((await this.stateOf(pool, rank)) === 'up_in')
+        await this.change(() => poolDrain(this.client, pool, { ranks: [rank], force: true }, STEP));
       await this.follow(pool, rank, { during: 'drain', after: ['down', 'down_out'] }, onProgress);
     }
   }

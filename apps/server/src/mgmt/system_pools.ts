@@ -1,4 +1,4 @@
-import { DaosError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import { POOL_QUERY_BITS, REBUILD_OPERATIONS, RankSet, describeError } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
 import { PoolDrainReq, PoolQueryReq, PoolQueryResp, PoolRebuildStartReq, PoolRebuildStopReq, PoolReintReq } from '@daos/proto/mgmt/pool';
@@ -33,30 +33,58 @@ export function drainSystem(context: ServerContext, ranks: PoolRankHandlers): Un
     const disabled = named(found.disabledRanks);
     return reint ? disabled : [...named(found.enabledRanks), ...(await servingInPart(context, pool, disabled))];
   };
-  const changeOne = (pool: PoolRecord, rank: number, reint: boolean, call: CallContext): Promise<unknown> =>
+  const changeOne = ({ pool, found }: PoolRanks, rank: number, { reint, force }: SystemDrainReq, call: CallContext): Promise<unknown> =>
     reint
       ? ranks.reintegrate(PoolReintReq.fromPartial({ id: pool.uuid, rank }), call)
-      : ranks.drain(PoolDrainReq.fromPartial({ id: pool.uuid, rank }), call);
-  return async ({ ranks: rankText, hosts, reint }, call) => {
+      : ranks.drain(PoolDrainReq.fromPartial({ id: pool.uuid, rank, allRanks: found, force }), call);
+  return async (request, call) => {
+    const { ranks: rankText, hosts, reint, force } = request;
     const db = context.ms.requireLeader();
     const members = namedMembers(db.state.members, rankText, hosts, context.config.port);
     const excluded = members.filter(({ state }) => state === 'AdminExcluded');
     if (excluded.length > 0) throw faultAdminExcluded(new RankSet(excluded.map(({ rank }) => rank)).toString());
     const wanted = new RankSet(members.map(({ rank }) => rank));
-    const responses: PoolRanksResp[] = [];
+    const changes: PoolRanks[] = [];
     for (const pool of readyPools(context)) {
-      const results: RankResult[] = [];
       const found = await concerned(pool, wanted, reint, call).catch((error: unknown) => {
         throw new Error(`query on pool failed: ${describeError(error)}`, { cause: error });
       });
-      for (const rank of found) {
-        const failure = await failureOf(changeOne(pool, rank, reint, call));
-        results.push(RankResult.fromPartial({ rank, errored: failure !== '', msg: failure }));
-      }
-      if (results.length > 0) responses.push({ id: poolId(pool), results });
+      if (found.length > 0) changes.push({ pool, found });
+    }
+    const refusals = reint || force ? [] : await drainRefusals(ranks, changes, call);
+    if (refusals.length > 0) return { reint, responses: refusals };
+    const responses: PoolRanksResp[] = [];
+    for (const change of changes) {
+      const results: RankResult[] = [];
+      for (const rank of change.found) results.push(rankResult(rank, await failureOf(changeOne(change, rank, request, call))));
+      responses.push({ id: poolId(change.pool), results });
     }
     return { reint, responses };
   };
+}
+
+/** The ranks that a command changes in a pool. */
+interface PoolRanks {
+  readonly pool: PoolRecord;
+  readonly found: number[];
+}
+
+/** The pools in which the drain would lower the redundancy. Other failures are left to the drain itself, so that they stop no other pool. */
+async function drainRefusals(ranks: PoolRankHandlers, changes: readonly PoolRanks[], call: CallContext): Promise<PoolRanksResp[]> {
+  const refusals: PoolRanksResp[] = [];
+  for (const { pool, found } of changes) {
+    try {
+      await ranks.drain(PoolDrainReq.fromPartial({ id: pool.uuid, rank: Math.min(...found), allRanks: found, dryRun: true }), call);
+    } catch (error) {
+      if (isDaosError(error, 'RF'))
+        refusals.push({ id: poolId(pool), results: found.map((rank) => rankResult(rank, describeError(error))) });
+    }
+  }
+  return refusals;
+}
+
+function rankResult(rank: number, failure: string): RankResult {
+  return RankResult.fromPartial({ rank, errored: failure !== '', msg: failure });
 }
 
 /** Starts or stops the rebuild of every pool that is ready. */

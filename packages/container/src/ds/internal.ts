@@ -1,4 +1,5 @@
 // For the packages of this project only: not part of the public API.
+export { dsContCheckDrain } from './drain/check.js';
 export { openOrCreate } from './open_or_create.js';
 export { waitAtMost } from './quota/wait_at_most.js';
 export { dsContAggregationGap, dsContOnRewrite, dsContSnapshots } from './target.js';

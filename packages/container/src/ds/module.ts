@@ -3,6 +3,7 @@ import { POOL_SYSTEM } from '@daos/pool/ds';
 
 import { ContService } from './cont_service.js';
 import { serveContainers, type ContServices } from './handlers.js';
+import { serveStoredClasses, startStoredClasses } from './drain/stored_classes.js';
 import { ContRanks } from './host.js';
 import type { ContModuleOptions } from './options.js';
 import { startContTarget } from './target.js';
@@ -15,6 +16,7 @@ export function contModuleWith(options: ContModuleOptions = {}): EngineModule {
     version: 9,
     startTarget(xs) {
       startContTarget(xs, options);
+      startStoredClasses(xs);
       return {};
     },
     startSystem(xs) {
@@ -27,6 +29,7 @@ export function contModuleWith(options: ContModuleOptions = {}): EngineModule {
         return service;
       });
       serveContainers(system, services);
+      serveStoredClasses(system);
       return {};
     },
   };

@@ -28,6 +28,7 @@ export const ContTargetOp = {
   /** On the system xstream: see `aggregationHistory`. */
   CHECK_SERVING: 'cont.checkServing',
   USAGE: 'cont.usage',
+  CLASSES: 'cont.classes',
   /** On the system xstream: asks the leader whether a container is below its quota. */
   QUOTA: 'cont.fetchQuota',
 } as const;

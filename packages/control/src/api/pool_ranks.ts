@@ -45,19 +45,23 @@ export async function poolExclude(
     client,
     pool,
     params,
-    { name: 'PoolExcludeReq', method: POOL_EXCLUDE, type: PoolExcludeReq, force: params.force },
+    { name: 'PoolExcludeReq', method: POOL_EXCLUDE, type: PoolExcludeReq, fields: { force: params.force } },
     options,
   );
 }
 
-/** Takes ranks out of use in order: they serve until their data is elsewhere. */
+/**
+ * Takes ranks out of use in order: they serve until their data is elsewhere. All fail with DER_RF if that would lower the redundancy of
+ * stored data, unless `force` is set.
+ */
 export async function poolDrain(
   client: ControlClient,
   pool: string,
-  params: PoolRanksParams,
+  params: PoolRanksParams & { force?: boolean },
   options: ControlOptions = {},
 ): Promise<PoolRanksResp> {
-  return onEachRank(client, pool, params, { name: 'PoolDrainReq', method: POOL_DRAIN, type: PoolDrainReq }, options);
+  const fields = { force: params.force, allRanks: [...params.ranks] };
+  return onEachRank(client, pool, params, { name: 'PoolDrainReq', method: POOL_DRAIN, type: PoolDrainReq, fields }, options);
 }
 
 /** Takes ranks into use again that were excluded or drained. */
@@ -74,7 +78,8 @@ interface RankRequest<Req, Resp> {
   readonly name: string;
   readonly method: UnaryMethod<Req, Resp>;
   readonly type: { fromPartial(fields: object): Req };
-  readonly force?: boolean | undefined;
+  /** Those that only this type of request has. */
+  readonly fields?: object;
 }
 
 /** One rank after another: the pool's service changes its map once for each. A failure of one does not stop the rest. */
@@ -82,7 +87,7 @@ async function onEachRank<Req, Resp>(
   client: ControlClient,
   pool: string,
   { ranks, targets = [] }: PoolRanksParams,
-  { name, method, type, force }: RankRequest<Req, Resp>,
+  { name, method, type, fields }: RankRequest<Req, Resp>,
   options: ControlOptions,
 ): Promise<PoolRanksResp> {
   const results: RankResult[] = [];
@@ -92,7 +97,7 @@ async function onEachRank<Req, Resp>(
       id: pool,
       rank,
       targetIdx: [...targets],
-      ...(force === undefined ? {} : { force }),
+      ...fields,
     });
     try {
       await client.callMs(name, method, message, { ...options, canRetry: canRetryPool });

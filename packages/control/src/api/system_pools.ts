@@ -26,14 +26,17 @@ const SELF_HEAL = unaryMethod('/mgmt.MgmtSvc/SystemSelfHealEval', SystemSelfHeal
 export const REBUILD_OPERATIONS = { start: 1, stop: 2 } as const;
 export type RebuildOperation = keyof typeof REBUILD_OPERATIONS;
 
-/** Drains ranks in all pools that use them, or with `reintegrate` takes them back where they are disabled. */
+/**
+ * Drains ranks in all pools that use them, or with `reintegrate` takes them back where they are disabled. Without `force`, nothing is
+ * drained if that would lower the redundancy of stored data: the result then has only the pools that refuse.
+ */
 export async function systemDrain(
   client: ControlClient,
-  drain: MemberSelection & { reintegrate?: boolean },
+  drain: MemberSelection & { reintegrate?: boolean; force?: boolean },
   options: ControlOptions = {},
 ): Promise<PoolRanksResp[]> {
-  const { ranks = '', hosts = '', reintegrate = false } = drain;
-  const message = SystemDrainReq.fromPartial({ sys: client.sys, ranks, hosts, reint: reintegrate });
+  const { ranks = '', hosts = '', reintegrate = false, force = false } = drain;
+  const message = SystemDrainReq.fromPartial({ sys: client.sys, ranks, hosts, reint: reintegrate, force });
   return (await client.callMs('SystemDrainReq', DRAIN, message, options)).responses;
 }
 

@@ -1,3 +1,4 @@
+import { dsContCheckDrain } from '@daos/container/internal';
 import { MgmtMethod } from '@daos/drpc';
 import type { Xstream } from '@daos/engine';
 import {
@@ -48,7 +49,9 @@ export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
     [
       MgmtMethod.POOL_DRAIN,
       drpcMethod('POOL_DRAIN', PoolDrainReq, PoolDrainResp, async (request) => {
-        await dsPoolSvcDrain(xs, svcTarget(request), [rankTargets(request)]);
+        const { rank, allRanks, targetIdx, force, dryRun } = request;
+        if (!force) await dsContCheckDrain(xs, svcTarget(request), { rank, allRanks, targets: targetIdx });
+        if (!dryRun) await dsPoolSvcDrain(xs, svcTarget(request), [rankTargets(request)]);
         return {};
       }),
     ],

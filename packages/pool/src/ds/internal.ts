@@ -7,7 +7,8 @@ import { POOL_SYSTEM } from './system.js';
 
 export { faultyDevicesOf } from './faults/faulty_devices.js';
 export { DISK_FULL } from './faults/target_report.js';
-export { dsPoolSvcOmit } from './membership/client.js';
+export { dsPoolSvcMap, dsPoolSvcOmit } from './membership/client.js';
+export { checkHasPlaces } from './membership/map_plan.js';
 export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';
 export { engineLevel } from './level/engines.js';

@@ -1,3 +1,4 @@
+import { PoolMap } from '@daos/common';
 import { orEarlier } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 
@@ -20,9 +21,10 @@ import {
   type PoolMapChange,
   type RankTargets,
 } from '../../membership_rpc.js';
+import { POOL_QUERY } from '../../rpc.js';
 import type { PoolHealth } from '../../types.js';
 import type { PoolSvcTarget } from '../api.js';
-import { svcCall } from '../svc_call.js';
+import { svcAnswer, svcCall } from '../svc_call.js';
 
 /*
  * The administrator's changes of a pool's members; they run in the system xstream of any engine. Where `rebuildVersion` is not 0, data
@@ -49,10 +51,16 @@ export function dsPoolSvcDrain(xs: Xstream, pool: PoolSvcTarget, targets: readon
 
 /**
  * Takes excluded targets back. Their storage must be there, and is filled anew. DER_BUSY for targets that are being drained, DER_RF while
- * another rank is away that may have the only other replicas, DER_NO_PERM for what missed writes and would not be filled.
+ * another rank is away that may have the only other replicas, DER_NO_PERM for what may lack data and would not be filled.
  */
 export function dsPoolSvcReint(xs: Xstream, pool: PoolSvcTarget, targets: readonly RankTargets[]): Promise<PoolMapChange> {
   return svcCall(xs, pool, POOL_REINT, { targets: wire(targets) });
+}
+
+/** The leader's pool map. */
+export async function dsPoolSvcMap(xs: Xstream, pool: PoolSvcTarget): Promise<PoolMap> {
+  const { data, mapVersion } = await svcAnswer(xs, pool, POOL_QUERY, { bits: 0, mapVersion: 0 });
+  return PoolMap.decode(data, mapVersion);
 }
 
 /** See `POOL_RETIRE`. */

@@ -96,6 +96,12 @@ export interface PoolDrainReq {
   rank: number;
   targetIdx: number[];
   svcRanks: number[];
+  /** Not in DAOS: drains even if that lowers the redundancy of stored data. */
+  force: boolean;
+  /** Not in DAOS: all ranks that the command drains, each with target_idx. Their effect on redundancy is checked together. */
+  allRanks: number[];
+  /** Not in DAOS: only checks the effect on redundancy. */
+  dryRun: boolean;
 }
 
 export interface PoolDrainResp {
@@ -1477,7 +1483,7 @@ export const PoolExcludeResp: MessageFns<PoolExcludeResp> = {
 };
 
 function createBasePoolDrainReq(): PoolDrainReq {
-  return { sys: "", id: "", rank: 0, targetIdx: [], svcRanks: [] };
+  return { sys: "", id: "", rank: 0, targetIdx: [], svcRanks: [], force: false, allRanks: [], dryRun: false };
 }
 
 export const PoolDrainReq: MessageFns<PoolDrainReq> = {
@@ -1504,6 +1510,19 @@ export const PoolDrainReq: MessageFns<PoolDrainReq> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    if (message.force !== false) {
+      writer.uint32(8008).bool(message.force);
+    }
+    if (message.allRanks.length !== 0) {
+      writer.uint32(8018).fork();
+      for (const v of message.allRanks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.dryRun !== false) {
+      writer.uint32(8024).bool(message.dryRun);
     }
     return writer;
   },
@@ -1581,6 +1600,40 @@ export const PoolDrainReq: MessageFns<PoolDrainReq> = {
 
             break;
           }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
+          case 1002: {
+            if (tag === 8016) {
+              message.allRanks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 8018) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.allRanks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 1003: {
+            if (tag !== 8024) {
+              break;
+            }
+
+            message.dryRun = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1603,6 +1656,9 @@ export const PoolDrainReq: MessageFns<PoolDrainReq> = {
     message.rank = object.rank ?? 0;
     message.targetIdx = object.targetIdx?.map((e) => e) || [];
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
+    message.force = object.force ?? false;
+    message.allRanks = object.allRanks?.map((e) => e) || [];
+    message.dryRun = object.dryRun ?? false;
     return message;
   },
 };

@@ -69,6 +69,8 @@ export interface SystemDrainReq {
   ranks: string;
   hosts: string;
   reint: boolean;
+  /** Not in DAOS: drains even if that lowers the redundancy of stored data. */
+  force: boolean;
 }
 
 export interface PoolRanksResp {
@@ -919,7 +921,7 @@ export const SystemExcludeResp: MessageFns<SystemExcludeResp> = {
 };
 
 function createBaseSystemDrainReq(): SystemDrainReq {
-  return { sys: "", ranks: "", hosts: "", reint: false };
+  return { sys: "", ranks: "", hosts: "", reint: false, force: false };
 }
 
 export const SystemDrainReq: MessageFns<SystemDrainReq> = {
@@ -935,6 +937,9 @@ export const SystemDrainReq: MessageFns<SystemDrainReq> = {
     }
     if (message.reint !== false) {
       writer.uint32(32).bool(message.reint);
+    }
+    if (message.force !== false) {
+      writer.uint32(8008).bool(message.force);
     }
     return writer;
   },
@@ -984,6 +989,14 @@ export const SystemDrainReq: MessageFns<SystemDrainReq> = {
             message.reint = reader.bool();
             continue;
           }
+          case 1001: {
+            if (tag !== 8008) {
+              break;
+            }
+
+            message.force = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1005,6 +1018,7 @@ export const SystemDrainReq: MessageFns<SystemDrainReq> = {
     message.ranks = object.ranks ?? "";
     message.hosts = object.hosts ?? "";
     message.reint = object.reint ?? false;
+    message.force = object.force ?? false;
     return message;
   },
 };
