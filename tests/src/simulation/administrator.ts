@@ -64,7 +64,7 @@ export class Administrator {
     this.removed.add(rank);
     this.mayHaveLostPlainData ||= how === 'exclude' || this.cluster.settings.overlaps;
     if (how === 'exclude') await this.attempt(MgmtMethod.POOL_EXCLUDE, PoolExcludeReq, { rank });
-    else await this.attempt(MgmtMethod.POOL_DRAIN, PoolDrainReq, { rank });
+    else await this.attempt(MgmtMethod.POOL_DRAIN, PoolDrainReq, { rank, force: true });
   }
 
   async reintegrate(rank: number): Promise<void> {
