@@ -4,7 +4,7 @@ export type FeatureLevel = (typeof FeatureLevel)[keyof typeof FeatureLevel];
 
 /** The level of this release. */
 export const FEATURE_LEVEL: FeatureLevel = FeatureLevel.UNDO;
-/** Pools store their level from this one on. The releases of the lower ones do not report theirs, and are probed. */
+/** Pools store their level from this one on. A lower one is derived from what is stored. */
 export const RECORDED_LEVEL_MIN: FeatureLevel = FeatureLevel.UNDO;
 
 /** A change of the pool service's metadata. */
@@ -41,8 +41,8 @@ const ROWS: Readonly<Record<FeatureLevel, FeatureLevelRow>> = {
   5: { version: '0.5.0', serves: 'total quotas, snapshot schedules', enables: 'diff, rollback, incremental backups', shardLayout: 6 },
   6: {
     version: '0.7.0',
-    serves: 'holds of snapshots, undoing a rollback without free space',
-    enables: 'a recorded feature level, leases with lookups, bounded files in copies',
+    serves: 'holds of snapshots, undoing a rollback without free space, leases with lookups',
+    enables: 'a recorded feature level, bounded files in copies',
     shardLayout: 6,
   },
 };

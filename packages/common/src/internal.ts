@@ -1,9 +1,10 @@
 export { errnoNameOf } from './disk_error.js';
 export { lackOfRoom } from './disk_room.js';
 export { FEATURE_LEVEL, FEATURE_LEVELS, FeatureLevel, RECORDED_LEVEL_MIN, type PoolMigration } from './feature_level.js';
-export { PoolFeatures, featuresOf, isUnknownRpc, needsLevel, olderServerError, orEarlier } from './older_peers.js';
 export { isParityOver } from './erasure_order.js';
 export { ClassTooWide } from './object/object_id_generate.js';
+export { PoolFeatures, featuresOf, needsLevel } from './deprecated.js';
+export { OFFLINE_UPGRADE, PREVIOUS_VERSION, engineTooOldError, isUnknownRpc, olderServerError, orEarlier } from './previous_release.js';
 export { hedged, type HedgeRules } from './hedged.js';
 export { isExcluded, isInService, isReturning, isServing } from './pool_map/target_status.js';
 export { isExtraProperty, isQuotaProperty } from './property/container_property.js';

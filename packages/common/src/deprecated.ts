@@ -1,36 +1,13 @@
-// A server rejects an RPC that is newer than its release with DER_UNREG, without executing it. That is the only sign of its level before
-// 0.7.0, and of a downgrade to such a release. Callers decide what to do instead; only this module interprets and remembers the rejection.
+// Exports that DAOS itself does not use. They remain for the programs that import them.
 import { systemClock, type Clock } from '@daos/gurt';
 
-import { DaosError, isDaosError } from './error.js';
-import { RECORDED_LEVEL_MIN, versionOfLevel, type FeatureLevel } from './feature_level.js';
+import { RECORDED_LEVEL_MIN, type FeatureLevel } from './feature_level.js';
+import { isUnknownRpc, olderServerError, orEarlier } from './previous_release.js';
 
 /** A rejected level is tried again after this long: the server may have been upgraded. */
 const REJECTED_MS = 60_000;
 
-export function isUnknownRpc(error: unknown): boolean {
-  return isDaosError(error, 'UNREG');
-}
-
-/** The result of `call`, or of `earlier` if the server does not know the RPC. */
-export async function orEarlier<T, U = T>(call: Promise<T>, earlier: () => U | Promise<U>): Promise<T | U> {
-  try {
-    return await call;
-  } catch (error) {
-    if (!isUnknownRpc(error)) throw error;
-    return earlier();
-  }
-}
-
-/** `action` completes "cannot". */
-export function olderServerError(level: FeatureLevel, action: string, server = 'a server'): DaosError {
-  return new DaosError(
-    'NOTSUPPORTED',
-    `cannot ${action}: ${server} runs an older release; upgrade it to ${versionOfLevel(level)} or later`,
-  );
-}
-
-/** For a call without a fallback: DER_NOTSUPPORTED, with the version to install, if the server does not know the RPC. */
+/** @deprecated DER_NOTSUPPORTED, with the version to install, if the server does not know the RPC. */
 export function needsLevel<T>(level: FeatureLevel, action: string, call: Promise<T>): Promise<T> {
   return orEarlier(call, () => Promise.reject(olderServerError(level, action)));
 }
@@ -40,7 +17,7 @@ interface KnownPool {
   readonly featureLevel?: number;
 }
 
-/** Which optional RPCs are worth sending to the engines of a pool. */
+/** @deprecated Which optional RPCs are worth sending to the engines of a pool. */
 export class PoolFeatures {
   private readonly rejectedUntilMs = new Map<FeatureLevel, number>();
 
@@ -70,7 +47,7 @@ export class PoolFeatures {
 
 const featuresByHandle = new WeakMap<KnownPool, PoolFeatures>();
 
-/** Shared by all users of a pool handle. */
+/** @deprecated Shared by all users of a pool handle. */
 export function featuresOf(pool: KnownPool): PoolFeatures {
   let features = featuresByHandle.get(pool);
   if (!features) featuresByHandle.set(pool, (features = new PoolFeatures(pool)));
