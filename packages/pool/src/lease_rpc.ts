@@ -61,7 +61,7 @@ export type LeaseGrant = MessageOf<typeof grant>;
 const leaseRequest = { pool: f.uuid, wantsMap: f.bool, ...renewal };
 const leaseReply = { ...grant, service: f.nullable(f.struct({ term: f.int, leaderRank: f.u32, svcRanks: f.array(f.u32) })) };
 
-/** With `wantsMap`, a newer pool map follows the reply, and `service` says where it came from. */
+/** Of a rank to its own replica. With `wantsMap`, a newer pool map follows the reply, and `service` says where it came from. */
 export const POOL_LEASE = defineRpc({
   ...pool,
   callers: 'servers',

@@ -231,9 +231,6 @@ export const POOL_TGT_UPGRADE = defineRpc({
   reply: {},
 });
 
-/** Succeeds on an engine that supports bounded arrays. Only for peers without `POOL_TGT_LEVEL`. */
-export const POOL_TGT_BOUNDS = defineRpc({ ...pool, name: 'POOL_TGT_BOUNDS', index: 140, callers: 'servers', request: {}, reply: {} });
-
 export const POOL_PROP_GET = defineServiceRpc({
   ...pool,
   name: 'POOL_PROP_GET',
@@ -338,3 +335,5 @@ export const POOL_QUERY_HEADROOM = defineServiceRpc({
   request: {},
   reply: { dataBytes: f.array(f.int), indexBytes: f.array(f.int) },
 });
+
+export { POOL_TGT_BOUNDS } from './deprecated.js';

@@ -1,9 +1,12 @@
 import { DaosError, PoolConnectFlag, PoolMap, isDaosError, uuidGenerate, type Uuid } from '@daos/common';
+import { PREVIOUS_VERSION } from '@daos/common/internal';
 
+import { CAPAS_LEVEL_SHIFT } from '../level_rpc.js';
 import { POOL_CONNECT, POOL_LAYOUT_VERSION } from '../rpc.js';
 import { LeaderSearch } from './leader_search.js';
 import type { DcPool } from './pool.js';
 import { PoolHandle, type ConnectedPool } from './pool_handle.js';
+import { dcIsRankTooOld } from './release.js';
 import { TIMEOUT_MS_DEFAULT, dcRsvcCall, isRetryable, type ServicePeer } from './service_call.js';
 import type { DcOptions, DcSystem, FoundPool } from './system.js';
 
@@ -14,11 +17,12 @@ export interface DcPoolConnectOptions extends DcOptions {
   readonly reconnect?: boolean | undefined;
 }
 
+const RELEASE_TIMEOUT_MS = 2000;
 const FLAGS = { ro: PoolConnectFlag.RO, rw: PoolConnectFlag.RW, ex: PoolConnectFlag.EX } as const;
 
 /**
  * Opens a pool by label or UUID. DER_NONEXIST for an unknown pool, DER_NO_PERM when its ACL refuses the caller,
- * DER_BUSY when an exclusive handle is in the way or the pool is being destroyed.
+ * DER_BUSY when an exclusive handle is in the way or the pool is being destroyed, DER_NOTSUPPORTED if its servers are too old.
  */
 export async function dcPoolConnect(system: DcSystem, labelOrUuid: string, options: DcPoolConnectOptions = {}): Promise<DcPool> {
   if (labelOrUuid === '') throw new DaosError('INVAL', 'specify a pool by label or UUID');
@@ -53,7 +57,24 @@ async function connect(
   });
   const { capas, info } = answer.body;
   const map = PoolMap.decode(answer.data, answer.mapVersion);
-  return { system, peer, label: info.label ?? found.label, handle, flags, capas, map };
+  const connected = { system, peer, label: info.label ?? found.label, handle, flags, capas, map };
+  await checkServers(connected, options);
+  return connected;
+}
+
+/** Closes the handle if the leader is too old. Only a supported one reports a feature level, so that usually saves the RPC. */
+async function checkServers(connected: ConnectedPool, { signal }: DcOptions): Promise<void> {
+  const { peer, capas, label } = connected;
+  if (capas >>> CAPAS_LEVEL_SHIFT > 0) return;
+  const rank = peer.search.choose();
+  const limits = { timeoutMs: RELEASE_TIMEOUT_MS, ...(signal && { signal }) };
+  if (!(await dcIsRankTooOld(peer.cart, rank, limits).catch(() => false))) return;
+  await new PoolHandle(connected).disconnect(limits).catch(() => undefined);
+  throw new DaosError(
+    'NOTSUPPORTED',
+    `this client needs servers of version ${PREVIOUS_VERSION} or later, but rank ${rank} of pool ${label ?? peer.pool} runs an earlier ` +
+      'one: upgrade the servers, or use a client of their version',
+  );
 }
 
 export function servicePeer(system: DcSystem, found: Omit<FoundPool, 'label'>): ServicePeer {

@@ -6,3 +6,4 @@ export type { DcPool } from './pool.js';
 export { Reconnector, type ReplaceableHandle } from './reconnector.js';
 export { dcRsvcCall, isRetryable, type ServiceAnswer, type ServicePeer } from './service_call.js';
 export type { DcOptions, DcSystem, FoundPool, RequestMeter } from './system.js';
+export { dcIsRankTooOld } from './release.js';

@@ -1,6 +1,6 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, PoolCapability, PoolConnectFlag, PoolMap, isDaosError, type Uuid } from '@daos/common';
-import { hedged, isUnknownRpc } from '@daos/common/internal';
+import { hedged } from '@daos/common/internal';
 import { getLogger } from '@daos/gurt';
 
 import { checkAttrNames, checkAttrs } from '../attr.js';
@@ -145,8 +145,7 @@ export class PoolHandle implements DcPool {
     try {
       return rebuildFromWire((await this.call(POOL_REBUILD_QUERY, {}, options)).body);
     } catch (error) {
-      // servers of an earlier version know no rebuild
-      if (isUnknownRpc(error) || isDaosError(error, 'NOSYS')) return undefined;
+      if (isDaosError(error, 'NOSYS')) return undefined;
       throw error;
     }
   }

@@ -5,7 +5,7 @@ import { planExclusions, type FaultFacts } from '../../src/ds/faults/exclusion_p
 import { coverLinks } from '../../src/ds/faults/link_cover.js';
 import { findFaults } from '../../src/ds/faults/problems.js';
 import { LeaseGrantor } from '../../src/ds/lease/grantor.js';
-import { tally, type LeaseReply } from '../../src/ds/lease/tally.js';
+import { tally } from '../../src/ds/lease/tally.js';
 import { NO_LEASE, TargetLease } from '../../src/ds/lease/target_lease.js';
 import { rebuildHoldMs } from '../../src/ds/membership/rebuild_hold.js';
 import type { LeaseGrant, RankReport } from '../../src/lease_rpc.js';
@@ -20,16 +20,11 @@ describe('the replies to a renewal', () => {
     ...{ isGranted: true, mapVersion: 5, settled: 5, writable: 0, horizon: 0n, witnessed: 0n },
     replicas: replicasOf(...ranks),
   });
-  const count = (...replies: LeaseReply[]) => tally(new Map(replies.entries()), [0, 1, 2], 5);
+  const count = (...replies: LeaseGrant[]) => tally(new Map(replies.entries()), [0, 1, 2], 5);
 
   it('grant nothing when the majority has different configurations', () => {
     expect(count(grant(0, 1, 2), grant(0, 1, 2))).toMatchObject({ isGranted: true, writable: 5 });
     expect(count(grant(0, 1, 2), grant(0, 1, 2, 3))).toMatchObject({ isAnswered: true, isGranted: false, writable: 0 });
-  });
-
-  it('count a release without leases as granting', () => {
-    expect(count('legacy', 'legacy')).toMatchObject({ isGranted: true, writable: 5 });
-    expect(count('legacy')).toMatchObject({ isGranted: false });
   });
 });
 
@@ -80,9 +75,9 @@ describe('exclusions', () => {
   });
 
   it('follow a silence by its cause', () => {
-    const silent = (cause: 'hung' | 'restarting' | 'legacy' | 'idle' | 'cutOff', ms: number, wasHeard = true) =>
+    const silent = (cause: 'hung' | 'restarting' | 'idle' | 'cutOff', ms: number, wasHeard = true) =>
       plan({ silences: [{ rank: 1, ms, cause, wasHeard }] });
-    expect([silent('hung', 9999), silent('hung', 20_000, false), silent('idle', 20_000), silent('legacy', 99_000)].flat()).toEqual([]);
+    expect([silent('hung', 9999), silent('hung', 20_000, false), silent('idle', 20_000)].flat()).toEqual([]);
     expect([silent('hung', 10_000), silent('restarting', 10_000), silent('cutOff', 10_000)].flat()).toEqual([
       '1 unreplicated',
       '1 none',

@@ -14,8 +14,6 @@ import { ServiceFixture } from '../service_fixture.js';
 /** How an engine fails RPCs, by their names. */
 type Failures = Readonly<Record<string, DerName>>;
 const ENGINE_0_6: Failures = { POOL_TGT_LEVEL: 'UNREG' };
-const ENGINE_0_3: Failures = { ...ENGINE_0_6, POOL_TGT_BOUNDS: 'UNREG' };
-const SILENT: Failures = { POOL_TGT_LEVEL: 'UNREACH' };
 
 /** Frozen records of the pool service, in hex; empty: absent. */
 type Records = Readonly<Record<string, string>>;
@@ -54,7 +52,7 @@ function engines(others: Failures = {}): PoolSystem {
 }
 
 const upgrade = (others?: Failures): Promise<void> => poolRaiseLevel(engines(others), fixture.service, fixture.op());
-const hasBounds = (others?: Failures): Promise<boolean> => poolHasBounds(engines(others), fixture.service);
+const hasBounds = (): Promise<boolean> => poolHasBounds(engines(), fixture.service);
 const status = (layout: number, isMigrating = false): Promise<LevelStatus> =>
   fixture.service.read((tx) =>
     levelStatus(tx, [
@@ -79,9 +77,9 @@ it.each([
   expect(FEATURE_LEVELS.at(-1)).toMatchObject({ level: FEATURE_LEVEL, shardLayout: LAYOUT_VERSION });
 });
 
-it.each([ENGINE_0_3, ENGINE_0_6])('migrates nothing beside an older engine', async (older) => {
+it('migrates nothing beside an engine that is too old', async () => {
   await create(POOL_0_1);
-  await expect(upgrade(older)).rejects.toThrow('rank 1 runs an older release');
+  await expect(upgrade(ENGINE_0_6)).rejects.toThrow('rank 1 runs a version before 0.7.0');
   expect(sent).not.toContain('POOL_TGT_UPGRADE');
   expect(await status(LAYOUT_VERSION)).toMatchObject({ featureLevel: 2 });
 });
@@ -101,26 +99,23 @@ it('serves a pool of level 6, and refuses one of a later release', async () => {
   await expect(fixture.replica.serve((service) => service.read(recordedLevel))).rejects.toThrow(/DER_DF_INCOMPT.*feature level 99/);
 });
 
-it('extends a pool that has bounded arrays only to engines that know them', async () => {
-  await create(POOL_0_7);
+it.each([POOL_0_1, POOL_0_7])('extends a pool only to engines of this or the previous release', async (records) => {
+  await create(records);
   const extend = (): Promise<unknown> => poolExtend(fixture.service, fixture.op(), { ranks: [2], targetsPerRank: 2, faultDomains: [] });
-  engines(ENGINE_0_3);
-  await expect(extend()).rejects.toThrow('rank 2 runs an older release; upgrade it to 0.4.0');
   engines(ENGINE_0_6);
+  await expect(extend()).rejects.toThrow(/rank 2 runs a version before 0.7.0.*stop all servers, upgrade them, and start/);
+  engines();
   await extend();
 });
 
-it('gives a new pool without a level bounded arrays once all its engines have replied, and for good', async () => {
+it('gives an undecided pool bounded arrays', async () => {
   await create(UNCHECKED);
-  expect([await hasBounds(SILENT), await hasBounds(ENGINE_0_6), await hasBounds(SILENT)]).toEqual([false, true, true]);
+  expect(await hasBounds()).toBe(true);
 });
 
-it.each([
-  ['an older pool', POOL_0_3],
-  ['a new pool with an older engine', UNCHECKED],
-])('gives %s bounded arrays only by an upgrade', async (_, records) => {
-  await create(records);
-  expect([await hasBounds(ENGINE_0_3), await hasBounds()]).toEqual([false, false]);
+it('gives an older pool bounded arrays only by an upgrade', async () => {
+  await create(POOL_0_3);
+  expect(await hasBounds()).toBe(false);
   await upgrade();
   expect(await hasBounds()).toBe(true);
 });

@@ -1,5 +1,5 @@
 import type { CallOptions, Endpoint, RpcCaller, RpcDef } from '@daos/cart';
-import { DaosError, MapOp, poolMapBuild, poolMapExtend, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
+import { MapOp, poolMapBuild, poolMapExtend, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
 import { SimRpc, Simulation, type SimRpcMessage } from '@daos/simulation';
 
 import { MapSender } from '../../src/ds/service/map_sender.js';
@@ -23,7 +23,6 @@ const without = (map: PoolMap, target: number): PoolMap => poolMapUpdate(map, Ma
 class Engines {
   /** By rank. */
   readonly maps: (PoolMap | undefined)[];
-  readonly earlierRelease = new Set<number>();
   private readonly simulation = new Simulation<SimRpcMessage<Request, unknown>>({
     seed: 1,
     link: { latencyMinMs: HOP_MS, latencyMeanMs: HOP_MS },
@@ -84,7 +83,6 @@ class Engines {
 
   private serve(rank: number, { name, digest, data }: Request): unknown {
     const isDelta = name === POOL_TGT_MAP_DELTA.name;
-    if (isDelta && this.earlierRelease.has(rank)) throw new DaosError('UNREG');
     const encoded = isDelta ? applyMapDelta(this.maps[rank], { changes: data, digest }) : data;
     // Engines share one object, which saves the test a copy for each.
     if (encoded && this.sending.encode().equals(encoded)) this.maps[rank] = this.sending;
@@ -104,7 +102,7 @@ describe('the distribution of a pool map', () => {
     }
   });
 
-  it('sends the whole map only to engines that are new, behind, diverged or of an earlier release', async () => {
+  it('sends the whole map only to engines that are new, behind or diverged', async () => {
     const first = mapOf(20);
     const engines = new Engines(21, first);
     await engines.distribute(first);
@@ -112,8 +110,7 @@ describe('the distribution of a pool map', () => {
     await engines.distribute(second);
     engines.maps[3] = first;
     engines.maps[4] = without(first, 8);
-    engines.earlierRelease.add(5);
     const { map: third } = poolMapExtend(second, { ranks: ranksUpTo(21), targetsPerRank: 1 });
-    expect(await engines.distribute(third)).toMatchObject({ messages: 2 * (21 + 4), roundTrips: 2 });
+    expect(await engines.distribute(third)).toMatchObject({ messages: 2 * (21 + 3), roundTrips: 2 });
   });
 });

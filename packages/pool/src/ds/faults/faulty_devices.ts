@@ -1,6 +1,5 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { isDaosError, type PoolTarget, type Uuid } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 
 import { POOL_TGT_FAULTY_DEVICES } from '../../lease_rpc.js';
 import { onlyCopyMarks } from '../devices/only_copy.js';
@@ -36,7 +35,7 @@ export function serveFaultyDevices(system: PoolSystem): void {
   });
 }
 
-/** Asks some ranks. One of an earlier release names none, and with `skipsSilent` neither does one that fails to reply. */
+/** Asks some ranks. With `skipsSilent`, one that fails to reply names none. */
 export async function faultyDevicesOf(
   { caller }: PoolSystem,
   ranks: readonly number[],
@@ -52,7 +51,7 @@ export async function faultyDevicesOf(
       );
       return output.devices.map((device) => ({ ...device, rank }));
     } catch (error) {
-      if (isUnknownRpc(error) || (skipsSilent && isDaosError(error))) return [];
+      if (skipsSilent && isDaosError(error)) return [];
       throw error;
     }
   };

@@ -42,7 +42,7 @@ async function leave(system: PoolSystem, pool: Uuid, signal: AbortSignal): Promi
   void lease.mark();
   const others = record?.svcRanks.filter((other) => other !== rank) ?? [];
   const probes = await Promise.allSettled(others.map((other) => system.watch(pool).probe(other, [])));
-  const staying = probes.filter((probe) => probe.status === 'fulfilled' && !probe.value?.isLeaving).length;
+  const staying = probes.filter((probe) => probe.status === 'fulfilled' && !probe.value.isLeaving).length;
   const replicas = record?.svcRanks.length ?? 0;
   if (quorumTolerance(replicas, replicas - staying) < 0) return;
   await handOver(system, pool, signal);

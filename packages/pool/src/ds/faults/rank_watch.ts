@@ -1,6 +1,5 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { systemClock, type Clock } from '@daos/gurt';
 
@@ -20,8 +19,8 @@ export interface RankWatch {
   readonly holders: ReadonlyMap<number, Readonly<Holder>>;
   /** Tries all ports of a rank from here. */
   ping(rank: number): Promise<ProbeFailure | undefined>;
-  /** See `POOL_PROBE`. Undefined from a release without it. */
-  probe(rank: number, peers: readonly number[]): Promise<RankProbe | undefined>;
+  /** See `POOL_PROBE`. */
+  probe(rank: number, peers: readonly number[]): Promise<RankProbe>;
   /** See `faultyDevicesOf`. */
   faultyDevices(ranks: readonly number[], options?: { readonly skipsSilent?: boolean }): Promise<FaultyDevice[]>;
   /** See `Divergence`. */
@@ -43,8 +42,7 @@ export function rankWatchOf(system: PoolSystem, pool: Uuid): RankWatch {
     ping: (rank) => system.peers.probe(rank),
     async probe(rank, peers) {
       const timeoutMs = PROBE_TIMEOUT_MS * (peers.length > 0 ? 2 : 1);
-      const probing = caller.call({ rank, tag: TAG_SYSTEM }, POOL_PROBE, { pool, peers }, { timeoutMs });
-      return (await orEarlier(probing, () => undefined))?.output;
+      return (await caller.call({ rank, tag: TAG_SYSTEM }, POOL_PROBE, { pool, peers }, { timeoutMs })).output;
     },
     faultyDevices: (ranks, options) => faultyDevicesOf(system, ranks, options),
     isDiverged: (rank) => isDiverged(system, pool, rank),
@@ -61,5 +59,5 @@ export function rankWatchOf(system: PoolSystem, pool: Uuid): RankWatch {
 async function isDiverged(system: PoolSystem, pool: Uuid, rank: number): Promise<boolean> {
   const input = { pool, mapVersion: system.lookup(pool).lease.mapVersion, witnessed: 0n, fences: false };
   const asking = system.caller.call({ rank, tag: TAG_SYSTEM }, POOL_RESTORE_SURVEY, input, { timeoutMs: PROBE_TIMEOUT_MS });
-  return (await orEarlier(asking, () => undefined))?.output.isDiverged ?? false;
+  return (await asking).output.isDiverged;
 }

@@ -5,9 +5,9 @@ import type { RankWatch } from './rank_watch.js';
 /**
  * Why a rank does not renew its lease here. `hung`: it does not reply. `stopped`: it has announced a stop, and does not run.
  * `restarting`: its engine was seen not running. `cutOff`: another
- * replica reaches it. `idle`: it replies. `legacy`: its release has no leases.
+ * replica reaches it. `idle`: it replies.
  */
-export type SilenceCause = 'hung' | 'stopped' | 'restarting' | 'cutOff' | 'idle' | 'legacy';
+export type SilenceCause = 'hung' | 'stopped' | 'restarting' | 'cutOff' | 'idle';
 
 export interface Silence {
   readonly rank: number;
@@ -27,7 +27,6 @@ interface Probed {
 /** Longer than the pause between two renewals. */
 const SILENT_MS = 1500;
 const PROBE_PAUSE_MS = 500;
-const LEGACY_PAUSE_MS = 3000;
 /** A longer gap between two reviews means that this thread did not run, so it cannot have received renewals. */
 const OWN_PAUSE_MS = 3000;
 
@@ -77,19 +76,18 @@ export class Silences {
     probed.nextProbeMs = Infinity;
     const cause = await this.causeOf(rank);
     if (cause === 'restarting' || cause === 'stopped') probed.hasRestarted = true;
-    if (cause === 'legacy') this.excused.set(rank, clock.monotonicMs());
-    probed.cause = probed.hasRestarted && cause !== 'legacy' && cause !== 'stopped' ? 'restarting' : cause;
-    probed.nextProbeMs = clock.monotonicMs() + (cause === 'legacy' ? LEGACY_PAUSE_MS : PROBE_PAUSE_MS);
+    probed.cause = probed.hasRestarted && cause !== 'stopped' ? 'restarting' : cause;
+    probed.nextProbeMs = clock.monotonicMs() + PROBE_PAUSE_MS;
   }
 
   private async causeOf(rank: number): Promise<SilenceCause> {
     const { watch } = this;
     const failure = await watch.ping(rank);
     if (failure?.isRefused) return watch.holders.get(rank)?.report.isLeaving ? 'stopped' : 'restarting';
-    if (!failure) return (await watch.probe(rank, []).catch(orFailed)) === undefined ? 'legacy' : 'idle';
+    if (!failure) return 'idle';
     const helpers = this.helpers().filter((helper) => helper !== rank);
     const views = await Promise.all(helpers.map((helper) => watch.probe(helper, [rank]).catch(orFailed)));
-    return views.some((view) => view !== 'failed' && view?.unreachable.length === 0) ? 'cutOff' : 'hung';
+    return views.some((view) => view !== 'failed' && view.unreachable.length === 0) ? 'cutOff' : 'hung';
   }
 }
 

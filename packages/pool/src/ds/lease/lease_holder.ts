@@ -1,10 +1,9 @@
 import { isDaosError, pause, type Epoch } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 import { assert, type Clock, type Timer } from '@daos/gurt';
 import type { StorageHistory } from '@daos/rdb';
 
 import type { LeaseGrant, LeaseRenewal } from '../../lease_rpc.js';
-import { tally, type LeaseReply } from './tally.js';
+import { tally } from './tally.js';
 import { NO_LEASE, type LeaseState } from './target_lease.js';
 import { LEASE_MS, RENEW_MS } from './terms.js';
 
@@ -17,7 +16,7 @@ export interface HolderHost {
   /** The replicas of the pool service as far as this rank knows, and further ranks that are to remember its mark. */
   peers(): { readonly replicas: readonly number[]; readonly witnesses: readonly number[] };
   status(): Pick<LeaseRenewal, 'mapVersion' | 'oldestOpen' | 'report'>;
-  /** `wantsMap`: a newer pool map is to be fetched and installed. DER_UNREG from a release without leases. */
+  /** `wantsMap`: a newer pool map is to be fetched and installed. */
   send(rank: number, renewal: LeaseRenewal, wantsMap: boolean): Promise<LeaseGrant>;
   rolledBack(witnessed: Epoch): void;
   publish(state: LeaseState): void;
@@ -75,7 +74,7 @@ export class LeaseHolder {
     const renewal = { ...host.status(), writable: this.state.writable, mark: history.mark };
     const { isRunMarked } = this;
     const { replicas, witnesses } = host.peers();
-    const replies = new Map<number, LeaseReply>();
+    const replies = new Map<number, LeaseGrant>();
     const count = () => tally(replies, replicas, renewal.mapVersion);
     this.newer = undefined;
     this.schedule(renewal.mapVersion);
@@ -91,11 +90,11 @@ export class LeaseHolder {
     if (history.state === 'unverified') await this.verify(asked, () => count().isAnswered);
     if (history.state === 'current') this.firstMark ??= this.markRun();
     await asked;
-    const named = [...replies.values()].flatMap((reply) => (reply === 'legacy' ? [] : reply.replicas.map(({ rank }) => rank)));
+    const named = [...replies.values()].flatMap((reply) => reply.replicas.map(({ rank }) => rank));
     if (named.length > 0) this.named = named;
   }
 
-  private async ask(rank: number, renewal: LeaseRenewal, wantsMap: boolean): Promise<LeaseReply | undefined> {
+  private async ask(rank: number, renewal: LeaseRenewal, wantsMap: boolean): Promise<LeaseGrant | undefined> {
     const { host } = this;
     try {
       const grant = await host.send(rank, renewal, wantsMap);
@@ -104,7 +103,7 @@ export class LeaseHolder {
       return grant;
     } catch (error) {
       if (!isDaosError(error)) throw error;
-      return isUnknownRpc(error) ? 'legacy' : undefined;
+      return undefined;
     }
   }
 

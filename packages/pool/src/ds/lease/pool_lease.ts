@@ -1,6 +1,5 @@
 import { TAG_SYSTEM, type CallResult, type RpcReply } from '@daos/cart';
 import { DaosError, Retry, hlcToMs, type Epoch, type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { RateLimit, errorMessage, getLogger, systemClock } from '@daos/gurt';
 import { StorageHistory, type StorageState } from '@daos/rdb';
@@ -202,8 +201,7 @@ export class PoolLease {
     const options = { timeoutMs: LEASE_MS / 2, signal: system.stopping.signal };
     if (rank === system.xs.engine.rank) return system.caller.call(to, POOL_LEASE, input, options);
     const marks = { witnessed: history.witnessed.get(rank) ?? 0n, remembered: this.divergence.remembered(rank) };
-    const result = await orEarlier(system.caller.call(to, POOL_LEASE_MUTUAL, { ...marks, ...input }, options), () => undefined);
-    if (!result) return system.caller.call(to, POOL_LEASE, input, options);
+    const result = await system.caller.call(to, POOL_LEASE_MUTUAL, { ...marks, ...input }, options);
     history.witness(rank, result.output.mark);
     if (result.output.isDiverged && this.divergence.reportedBy(rank)) this.diverged(rank);
     return result;

@@ -1,5 +1,6 @@
 import type { RpcRequest } from '@daos/cart';
 import { DaosError } from '@daos/common';
+import { engineTooOldError } from '@daos/common/internal';
 
 import {
   POOL_DISCARDED,
@@ -11,25 +12,35 @@ import {
   POOL_REPORT_FAILURE,
 } from '../../lease_rpc.js';
 import { poolLeave } from '../faults/leave.js';
+import { engineLevel } from '../level/engines.js';
+import { VerifiedPeers } from '../level/verified_peers.js';
 import { poolHandle } from '../ops/handles.js';
 import { checkServer, servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
 
 /** Serves leases and failure reports. */
 export function serveLeases(system: PoolSystem): void {
-  const { caller } = system;
+  const { caller, xs } = system;
+  const peers = new VerifiedPeers({
+    incarnationOf: (rank) => (xs.group.has(rank) ? xs.group.incarnationOf(rank) : undefined),
+    verify: (rank) => engineLevel(caller, rank),
+  });
   caller.handle(POOL_LEASE, (request) => {
     const { pool, wantsMap, ...renewal } = request.input;
-    return system.lookup(pool).lease.grant(senderOf(POOL_LEASE.name, request), renewal, wantsMap);
+    const rank = senderOf(POOL_LEASE.name, request);
+    if (rank !== xs.engine.rank) throw engineTooOldError(`rank ${rank}`);
+    return system.lookup(pool).lease.grant(rank, renewal, wantsMap);
   });
-  caller.handle(POOL_LEASE_MUTUAL, (request) => {
+  caller.handle(POOL_LEASE_MUTUAL, async (request) => {
     const { pool, wantsMap, witnessed, remembered, ...renewal } = request.input;
-    const { lease, map } = system.lookup(pool);
     const rank = senderOf(POOL_LEASE_MUTUAL.name, request);
+    const { lease, map } = system.lookup(pool);
     // An excluded rank is refilled anyway, so what it remembers must not stop the service.
     if (map && map.hasTargetInService(rank)) lease.judge(witnessed);
     const reply = lease.grant(rank, renewal, wantsMap);
-    return { ...reply, output: { ...reply.output, mark: lease.history.mark, isDiverged: lease.hasDivergedFrom(rank, remembered) } };
+    const output = { ...reply.output, mark: lease.history.mark, isDiverged: lease.hasDivergedFrom(rank, remembered) };
+    if (!peers.has(rank)) await peers.verify(rank);
+    return { ...reply, output: { ...output, isGranted: output.isGranted && peers.has(rank) } };
   });
   caller.handle(POOL_PROBE, async (request) => {
     checkServer(POOL_PROBE.name, request);

@@ -1,30 +1,32 @@
 // The feature levels that a pool's engines support.
 import { TAG_SYSTEM, type RpcCaller } from '@daos/cart';
 import { isDaosError } from '@daos/common';
-import { FEATURE_LEVEL, FeatureLevel, olderServerError, orEarlier } from '@daos/common/internal';
+import {
+  FEATURE_LEVEL,
+  RECORDED_LEVEL_MIN,
+  type FeatureLevel,
+  engineTooOldError,
+  olderServerError,
+  orEarlier,
+} from '@daos/common/internal';
 
 import { POOL_TGT_LEVEL } from '../../level_rpc.js';
-import { POOL_TGT_BOUNDS } from '../../rpc.js';
 import { BoundsState } from '../service/layout.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolSystem } from '../system.js';
 import { boundsState, storeBoundsState } from './record.js';
 
 const TIMEOUT_MS = 10_000;
-/** A client's first file waits for this, and is created without a bound if a rank is silent. */
-const FIRST_FILE_TIMEOUT_MS = 2000;
 
-/** A lower bound for an engine before 0.7.0, which shows only whether it has bounded arrays. */
+/** DER_NOTSUPPORTED for an engine that is older than the previous release. */
 export async function engineLevel(caller: RpcCaller, rank: number, timeoutMs: number = TIMEOUT_MS): Promise<number> {
-  const to = { rank, tag: TAG_SYSTEM };
-  const reported = await orEarlier(caller.call(to, POOL_TGT_LEVEL, {}, { timeoutMs }), () => undefined);
-  if (reported) return reported.output.level;
-  return (await orEarlier(caller.call(to, POOL_TGT_BOUNDS, {}, { timeoutMs }), () => undefined)) ? FeatureLevel.BOUNDS : FeatureLevel.BASE;
+  const asking = caller.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_LEVEL, {}, { timeoutMs });
+  return (await orEarlier(asking, () => Promise.reject(engineTooOldError(`rank ${rank}`)))).output.level;
 }
 
 /** The highest level that the ranks and this engine support. */
-export async function commonLevel(caller: RpcCaller, ranks: readonly number[], timeoutMs?: number): Promise<number> {
-  return Math.min(FEATURE_LEVEL, ...(await Promise.all(ranks.map((rank) => engineLevel(caller, rank, timeoutMs)))));
+export async function commonLevel(caller: RpcCaller, ranks: readonly number[]): Promise<number> {
+  return Math.min(FEATURE_LEVEL, ...(await Promise.all(ranks.map((rank) => engineLevel(caller, rank)))));
 }
 
 /** DER_NOTSUPPORTED names the ranks below the level. */
@@ -34,23 +36,18 @@ export async function checkEngines({ host }: PoolService, ranks: readonly number
   if (older.length > 0) throw olderServerError(level, action, `rank ${older.join(',')}`);
 }
 
-/** For ranks that join or return. An engine that does not know bounded arrays would let older clients write beyond their bounds. */
+/** For ranks that join or return, before any data is copied to them. */
 export async function checkJoining(service: PoolService, ranks: readonly number[]): Promise<void> {
-  if ((await service.read(boundsState)) !== BoundsState.ON) return;
-  await checkEngines(service, ranks, FeatureLevel.BOUNDS, `add targets to pool ${service.uuid}, which has bounded files`);
+  await checkEngines(service, ranks, RECORDED_LEVEL_MIN, `add targets to pool ${service.uuid}`);
 }
 
-/**
- * Whether new files are bounded, for clients that know no level. If the pool was created without one, the first call checks its engines.
- * With one that is too old, the feature stays off until the pool is upgraded.
- */
-export async function poolHasBounds({ caller }: PoolSystem, service: PoolService): Promise<boolean> {
+/** Whether new files are bounded, for clients that know no level. A pool that an earlier release has left undecided gets them now. */
+export async function poolHasBounds(_system: PoolSystem, service: PoolService): Promise<boolean> {
   const state = await service.readCommitted(boundsState);
   if (state !== BoundsState.UNCHECKED) return state === BoundsState.ON;
   try {
-    const hasBounds = (await commonLevel(caller, service.map.servingRanks(), FIRST_FILE_TIMEOUT_MS)) >= FeatureLevel.BOUNDS;
-    await service.change(async (tx) => storeBoundsState(tx, hasBounds ? BoundsState.ON : BoundsState.OFF));
-    return hasBounds;
+    await service.change(async (tx) => storeBoundsState(tx, BoundsState.ON));
+    return true;
   } catch (error) {
     if (!isDaosError(error)) throw error;
     return false;

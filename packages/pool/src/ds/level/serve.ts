@@ -1,7 +1,7 @@
 import { FEATURE_LEVEL } from '@daos/common/internal';
 
 import { POOL_LEVEL_QUERY, POOL_TGT_LEVEL } from '../../level_rpc.js';
-import { POOL_TGT_BOUNDS, POOL_UPGRADE } from '../../rpc.js';
+import { POOL_UPGRADE } from '../../rpc.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
 import { serveShardUpgrade, shardLayouts } from './shard_upgrade.js';
@@ -12,7 +12,6 @@ const SERVER = { serverOnly: true } as const;
 
 export function serveLevels(system: PoolSystem): void {
   system.caller.handle(POOL_TGT_LEVEL, () => ({ output: { level: FEATURE_LEVEL } }));
-  system.caller.handle(POOL_TGT_BOUNDS, () => ({ output: {} }));
   serveShardUpgrade(system);
   servePoolRpc(
     system,

@@ -26,7 +26,7 @@ export interface ShardLayout {
   readonly isMigrating: boolean;
 }
 
-/** Of the serving targets that reply: a failed one, or an engine before 0.7.0, must not fail a query of the pool. */
+/** Of the serving targets that reply: a failed one must not fail a query of the pool. */
 export async function shardLayouts({ caller }: PoolSystem, { uuid: pool, map, host }: PoolService): Promise<ShardLayout[]> {
   const ofRank = async (rank: number): Promise<readonly ShardLayout[]> => {
     const targets = map.targetsOfRank(rank).flatMap((target) => (isServing(target) ? [target.index] : []));

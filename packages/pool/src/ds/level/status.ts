@@ -1,4 +1,4 @@
-import { FEATURE_LEVEL, FEATURE_LEVELS, RECORDED_LEVEL_MIN, orEarlier } from '@daos/common/internal';
+import { FEATURE_LEVEL, FEATURE_LEVELS, RECORDED_LEVEL_MIN } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 import type { RdbQueries } from '@daos/rdb';
 import { LAYOUT_VERSION } from '@daos/vos';
@@ -18,9 +18,8 @@ export interface LevelStatus {
   readonly shardUpgrade: string;
 }
 
-/** Undefined when the leader runs an earlier release. */
-export function dsPoolSvcLevel(xs: Xstream, pool: PoolSvcTarget): Promise<LevelStatus | undefined> {
-  return orEarlier(svcCall(xs, pool, POOL_LEVEL_QUERY, {}), () => undefined);
+export function dsPoolSvcLevel(xs: Xstream, pool: PoolSvcTarget): Promise<LevelStatus> {
+  return svcCall(xs, pool, POOL_LEVEL_QUERY, {});
 }
 
 export function levelStatus(tx: RdbQueries, shards: readonly ShardLayout[]): LevelStatus {

@@ -1,5 +1,4 @@
 import { PoolMap } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 
 import { POOL_LIST_DOUBTS } from '../../lease_rpc.js';
@@ -127,9 +126,8 @@ export async function dsPoolSvcRebuildStop(
   await svcCall(xs, pool, POOL_REBUILD_STOP, { force });
 }
 
-/** Undefined when the leader runs an earlier release. */
-export async function dsPoolSvcHealth(xs: Xstream, pool: PoolSvcTarget): Promise<PoolHealth | undefined> {
-  return orEarlier(svcCall(xs, pool, POOL_QUERY_HEALTH, {}), () => undefined);
+export function dsPoolSvcHealth(xs: Xstream, pool: PoolSvcTarget): Promise<PoolHealth> {
+  return svcCall(xs, pool, POOL_QUERY_HEALTH, {});
 }
 
 /** The transactions in doubt; see `POOL_LIST_DOUBTS`. */
@@ -141,7 +139,7 @@ function wire(targets: readonly RankTargets[]): { rank: number; targets: readonl
   return targets.map(({ rank, targets: indexes = [] }) => ({ rank, targets: indexes }));
 }
 
-/** Where and why the pool's rebuild failed; empty when that is unknown, or the leader runs a release that does not report it. */
+/** Where and why the pool's rebuild failed; empty when that is unknown. */
 export async function dsPoolSvcRebuildFailure(xs: Xstream, pool: PoolSvcTarget): Promise<string> {
-  return (await orEarlier(svcCall(xs, pool, POOL_REBUILD_FAILURE, {}), () => ({ detail: '' }))).detail;
+  return (await svcCall(xs, pool, POOL_REBUILD_FAILURE, {})).detail;
 }

@@ -30,7 +30,7 @@ export function serveAvailable(system: PoolSystem): void {
 
 /**
  * Placement spreads data evenly, so writes start to fail when the fullest target is full: its space counts for every target, as in Ceph's
- * MAX AVAIL. That also stands in for ranks that do not reply or run an earlier release.
+ * MAX AVAIL. That also stands in for ranks that do not reply.
  */
 async function poolAvailable(
   system: PoolSystem,

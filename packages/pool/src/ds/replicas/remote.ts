@@ -7,7 +7,7 @@ import { RSVC_QUERY, RSVC_START, RSVC_STOP } from '../../replica_rpc.js';
 const TIMEOUT_MS = 30_000;
 const QUERY_TIMEOUT_MS = 3000;
 
-/** `unknown`: the rank does not respond, or runs an earlier release. */
+/** `unknown`: the rank does not respond. */
 export type ReplicaStatus = 'running' | 'stopped' | 'missing' | 'unknown';
 
 export interface ReplicaStart {

@@ -1,6 +1,5 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { DaosError, PoolMap, isDaosError, type Epoch, type Uuid } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 
 import { POOL_RESTORE_SURVEY, RESTORE_RPC_MS, type RankImage } from '../../restore_rpc.js';
 import type { PoolSystem } from '../system.js';
@@ -59,6 +58,6 @@ function highestMarks(survey: Survey | undefined): Map<number, Epoch> {
 }
 
 function missing(pool: Uuid, rank: number, cause: DaosError): DaosError {
-  const remedy = isUnknownRpc(cause) ? 'upgrade it to 0.4.0' : `start it, or give its data up with dmg system exclude --ranks=${rank}`;
+  const remedy = `start it, or give its data up with dmg system exclude --ranks=${rank}`;
   return new DaosError('UNREACH', `pool ${pool} needs rank ${rank} (${cause.message}): ${remedy}`, { cause });
 }

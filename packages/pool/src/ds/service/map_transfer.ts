@@ -2,7 +2,6 @@ import { createHash } from 'node:crypto';
 
 import { TAG_SYSTEM, type RpcCaller } from '@daos/cart';
 import { isDaosError, poolMapDeltaApply, poolMapDeltaEncode, type PoolMap, type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 
 import { POOL_TGT_MAP_DELTA, POOL_TGT_MAP_UPDATE } from '../../rpc.js';
 import type { PoolMapRecord } from '../shard/storage.js';
@@ -43,7 +42,7 @@ export interface MapPush {
   readonly signal: AbortSignal;
 }
 
-/** Sends a map to one rank: as a delta if there is one, and whole if the rank cannot apply that or is of an earlier release. */
+/** Sends a map to one rank: as a delta if there is one, and whole if the rank cannot apply that. */
 export async function pushMapTo(caller: RpcCaller, { pool, rank, record, delta, signal }: MapPush): Promise<void> {
   const { map, mapVersion: version, ...rest } = record;
   const to = { rank, tag: TAG_SYSTEM };
@@ -51,7 +50,7 @@ export async function pushMapTo(caller: RpcCaller, { pool, rank, record, delta, 
   const optionsWith = (data: Uint8Array) => ({ data: [data], timeoutMs: TIMEOUT_MS, signal });
   if (delta) {
     const sending = caller.call(to, POOL_TGT_MAP_DELTA, { ...input, digest: delta.digest }, optionsWith(delta.changes));
-    if ((await orEarlier(sending, () => undefined))?.output.isApplied) return;
+    if ((await sending).output.isApplied) return;
   }
   await caller.call(to, POOL_TGT_MAP_UPDATE, input, optionsWith(map));
 }
