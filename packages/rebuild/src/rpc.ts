@@ -38,10 +38,7 @@ export const REBUILD_PREPARE = defineRpc({
   reply: { epoch: f.u64 },
 });
 
-/**
- * Starts to copy or delete everything up to an epoch. Each target reads the work lists of all targets, even if the run was started by
- * `REBUILD_START_ANNOUNCED`.
- */
+/** Starts to delete, up to an epoch, what the pool map places elsewhere. */
 export const REBUILD_START = defineRpc({
   name: 'REBUILD_START',
   module: MODULE,
@@ -52,7 +49,7 @@ export const REBUILD_START = defineRpc({
   reply: {},
 });
 
-/** As `REBUILD_START`, but each target reads only the work lists that are announced to it, until `REBUILD_SEAL`. */
+/** Starts to copy everything up to an epoch. Each target reads the work lists that are announced to it, until `REBUILD_SEAL`. */
 export const REBUILD_START_ANNOUNCED = defineRpc({
   name: 'REBUILD_START_ANNOUNCED',
   module: MODULE,

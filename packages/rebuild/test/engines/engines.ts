@@ -31,7 +31,7 @@ import {
   REBUILD_START,
   REBUILD_START_ANNOUNCED,
   REBUILD_STATUS,
-  type RebuildOp,
+  RebuildOp,
 } from '../../src/rpc.js';
 import type { ProbeShard } from './probe_module.js';
 
@@ -61,8 +61,6 @@ export interface Progress {
 
 /** What a test does in the middle of a run. */
 export interface Besides {
-  /** Starts the run as a leader of an earlier release does. */
-  readonly isUnannounced?: boolean;
   readonly beforeStart?: () => Promise<void>;
   readonly beforeEnd?: () => Promise<void>;
 }
@@ -141,7 +139,7 @@ export class Engines {
     const epoch = answers.reduce((most, answer) => (answer.epoch > most ? answer.epoch : most), 0n);
     await besides.beforeStart?.();
     await Promise.all(
-      ranks.map((rank) => this.call(rank, besides.isUnannounced ? REBUILD_START : REBUILD_START_ANNOUNCED, { ...input, epoch })),
+      ranks.map((rank) => this.call(rank, op === RebuildOp.REBUILD ? REBUILD_START_ANNOUNCED : REBUILD_START, { ...input, epoch })),
     );
     for (;;) {
       const all = await Promise.all(ranks.map((rank) => this.call(rank, REBUILD_STATUS, input)));
@@ -153,7 +151,7 @@ export class Engines {
         const sum = (field: keyof Progress): bigint => all.reduce((total, one) => total + one[field], 0n);
         return { found: sum('found'), objects: sum('objects'), records: sum('records'), bytes: sum('bytes') };
       }
-      if (!besides.isUnannounced && all.every(({ scanned }) => scanned)) {
+      if (op === RebuildOp.REBUILD && all.every(({ scanned }) => scanned)) {
         await Promise.all(ranks.map((rank) => this.call(rank, REBUILD_SEAL, input)));
       }
       await new Promise((resolve) => setTimeout(resolve, STATUS_PAUSE_MS));

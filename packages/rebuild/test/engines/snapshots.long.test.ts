@@ -89,7 +89,7 @@ describe('objects that change from snapshot to snapshot, and lose a copy', () =>
       }
       await engines.stopRank(LOST);
       const { mapVersion } = await dsPoolSvcExclude(engines.engine(0).xs, engines.svc, [{ rank: LOST }]);
-      await engines.run(RebuildOp.REBUILD, mapVersion, [], { isUnannounced: true });
+      await engines.run(RebuildOp.REBUILD, mapVersion);
       await engines.finish();
       // any engine is asked for the map, also one that has not heard of the latest
       pool.noteMapVersion(mapVersion);

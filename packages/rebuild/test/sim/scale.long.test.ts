@@ -27,12 +27,6 @@ describe('the coordination of a rebuild', () => {
     expect(roundTrips).toBeLessThan(60);
   });
 
-  it('has every target poll every other if one engine announces nothing', async () => {
-    const { system } = await rebuilt({ engines: 21, targetsPerEngine: 2, shardsPerTarget: 2, hasEarlierRelease: true });
-    expect(system.calls['REBUILD_LIST']).toBeGreaterThanOrEqual(40 * 40);
-    expect(system.calls['REBUILD_SEAL']).toBeUndefined();
-  });
-
   it('lets no destination finish before the slowest scan, and polls no list meanwhile', async () => {
     const { system, shards } = await rebuilt({ engines: 21, targetsPerEngine: 2, shardsPerTarget: 2, scanMs: MINUTE / 2 });
     expect(system.calls['REBUILD_LIST']).toBeLessThanOrEqual(2 * shards);

@@ -1,5 +1,5 @@
 import type { Endpoint, RpcCaller, RpcDef } from '@daos/cart';
-import { ComponentStatus, DaosError, MapOp, isDaosError, poolMapBuild, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
+import { ComponentStatus, MapOp, poolMapBuild, poolMapUpdate, uuidGenerate, type PoolMap } from '@daos/common';
 import { SimRpc, Simulation, type SimProcess, type SimRpcMessage } from '@daos/simulation';
 
 import { conductRun } from '../../src/ds/leader/conduct_run.js';
@@ -27,8 +27,6 @@ export interface ScaleSetting {
   readonly targetsPerEngine: number;
   /** Shards that each target finds for random destinations. */
   readonly shardsPerTarget: number;
-  /** Rank 0 neither sends nor serves announcements. */
-  readonly hasEarlierRelease?: boolean;
   /** Rank 0 begins its scan so late. */
   readonly scanMs?: number;
   /** Rank 0 needs this long to copy what it has been listed. */
@@ -115,15 +113,11 @@ export class ScaleSystem {
   }
 
   private bootEngine(process: SimProcess<Packet>, rank: number, survivors: readonly number[]): void {
-    const { targetsPerEngine, shardsPerTarget, hasEarlierRelease, scanMs = 0, copyMs = 0 } = this.setting;
-    const isEarlier = hasEarlierRelease === true && rank === 0;
+    const { targetsPerEngine, shardsPerTarget, scanMs = 0, copyMs = 0 } = this.setting;
     const caller = this.callerOf(process, new SimRpc(process, async (_, request) => serve(request)));
     const endpointOf = (id: number): Endpoint => ({ rank: this.map.targetById(id)!.rank, tag: this.map.targetById(id)!.index });
     const announce = async (sourceId: number, destinationId: number): Promise<void> => {
-      if (isEarlier) return;
-      await caller.call(endpointOf(destinationId), REBUILD_ANNOUNCE, { pool: POOL, run: RUN, sourceId }).catch((error: unknown) => {
-        if (!isDaosError(error, 'UNREG')) throw error;
-      });
+      await caller.call(endpointOf(destinationId), REBUILD_ANNOUNCE, { pool: POOL, run: RUN, sourceId });
     };
     const targets = Array.from({ length: targetsPerEngine }, (_, index): Target => {
       const { id } = this.map.targetOf(rank, index)!;
@@ -165,15 +159,8 @@ export class ScaleSystem {
       if (!isStarted) for (const target of targets) for (const work of [scan, pull]) process.task(() => work(target));
       isStarted = true;
     };
-    const seal = (sourceIds: readonly number[]): void => {
-      for (const { sources } of targets) {
-        for (const id of sourceIds) sources.add(id);
-        sources.seal();
-      }
-    };
 
     const serve = ({ name, tag, input }: Request): unknown => {
-      if (isEarlier && /ANNOUNCE|SEAL/.test(name)) throw new DaosError('UNREG');
       if (name === 'REBUILD_PREPARE') return { epoch: 1n };
       if (name === 'REBUILD_STATUS') {
         this.notePoll(rank);
@@ -192,8 +179,7 @@ export class ScaleSystem {
         return { shards: messages, isEnd };
       }
       if (name.startsWith('REBUILD_START')) start();
-      if (name === 'REBUILD_START') seal(survivors);
-      if (name === 'REBUILD_SEAL') seal([]);
+      if (name === 'REBUILD_SEAL') for (const { sources } of targets) sources.seal();
       if (name === 'REBUILD_ANNOUNCE') targets[tag]!.sources.add(input.sourceId);
       return {};
     };

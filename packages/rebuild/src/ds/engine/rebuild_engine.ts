@@ -73,9 +73,9 @@ export class RebuildEngine {
   }
 
   /** See `TargetRun.seal`. DER_NONEXIST when the run was not started. */
-  async seal(pool: Uuid, id: RunId, hasAllSources: boolean): Promise<void> {
+  async seal(pool: Uuid, id: RunId): Promise<void> {
     this.running(pool, id);
-    await this.xs.onTargets<SealArgs, void>(RebuildTargetOp.SEAL, { pool, run: id, hasAllSources }, this.targetsOf(pool));
+    await this.xs.onTargets<SealArgs, void>(RebuildTargetOp.SEAL, { pool, run: id }, this.targetsOf(pool));
   }
 
   /** The sum of all targets. DER_NONEXIST when the run was not started. */

@@ -25,17 +25,14 @@ export function startRebuildEngine(xs: Xstream): RebuildEngine {
     });
   };
   serve(REBUILD_PREPARE, async ({ pool, run }) => ({ epoch: await engine.prepare(pool, run) }));
-  serve(REBUILD_START, async ({ pool, run, epoch }) => {
-    await engine.start(pool, run, epoch);
-    await engine.seal(pool, run, true);
-    return {};
-  });
-  serve(REBUILD_START_ANNOUNCED, async ({ pool, run, epoch }) => {
-    await engine.start(pool, run, epoch);
-    return {};
-  });
+  for (const rpc of [REBUILD_START, REBUILD_START_ANNOUNCED]) {
+    serve(rpc, async ({ pool, run, epoch }) => {
+      await engine.start(pool, run, epoch);
+      return {};
+    });
+  }
   serve(REBUILD_SEAL, async ({ pool, run }) => {
-    await engine.seal(pool, run, false);
+    await engine.seal(pool, run);
     return {};
   });
   serve(REBUILD_STATUS, async ({ pool, run }) => {

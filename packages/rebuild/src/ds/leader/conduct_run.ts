@@ -1,5 +1,4 @@
 import { DaosError, isTransient, pause, type Epoch, type RetryClock } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { assert, getLogger } from '@daos/gurt';
 
 import { RebuildOp } from '../../rpc.js';
@@ -42,8 +41,8 @@ export async function conductRun({ onReady, onProgress, ...params }: RunParams):
     const epochs = await callEach(members, ({ rank, signal }) => engines.prepare(rank, run, signal));
     const epoch = epochs.reduce<Epoch>((latest, one) => (one > latest ? one : latest), 0n);
     await onReady?.();
-    const needsSeal = run.op === RebuildOp.REBUILD && (await startAnnounced(members, epoch));
-    if (!needsSeal) await callEach(members, ({ rank, signal }) => engines.start(rank, run, epoch, signal));
+    const needsSeal = run.op === RebuildOp.REBUILD;
+    await callEach(members, ({ rank, signal }) => engines[needsSeal ? 'startAnnounced' : 'start'](rank, run, epoch, signal));
     const tally = new RunTally(ranks.length);
     await Promise.all(
       members.map(async (member) => {
@@ -88,14 +87,6 @@ async function withMembers(params: CommonParams, work: (members: readonly Member
 
 function callEach<T>(members: readonly Member[], call: (member: Member) => Promise<T>): Promise<T[]> {
   return Promise.all(members.map((member) => asking(member, () => call(member))));
-}
-
-/** False if an engine is of an earlier release: it announces no work lists, so the others must not rely on announcements. */
-async function startAnnounced(members: readonly Member[], epoch: Epoch): Promise<boolean> {
-  const accepted = await callEach(members, ({ engines, rank, run, signal }) =>
-    orEarlier(engines.startAnnounced(rank, run, epoch, signal), () => false),
-  );
-  return !accepted.includes(false);
 }
 
 interface Watching extends Pick<RunParams, 'onProgress'> {

@@ -1,6 +1,7 @@
 import { TAG_SYSTEM, type CallOptions, type RpcCaller, type RpcDef } from '@daos/cart';
-import { type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
+import { DaosError, type Uuid } from '@daos/common';
+import { engineTooOldError } from '@daos/common/internal';
+import { dcIsRankTooOld } from '@daos/pool/dc';
 import type { ContainerAudit } from '@daos/pool/ds';
 
 import {
@@ -39,6 +40,19 @@ export function rebuildEngines(caller: RpcCaller, pool: Uuid): RebuildEngines {
   };
 }
 
+/** As `rebuildEngines`. A run does not begin with an engine that is too old: it waits as for one that is down. */
+export function supportedEngines(caller: RpcCaller, pool: Uuid): RebuildEngines {
+  const engines = rebuildEngines(caller, pool);
+  return {
+    ...engines,
+    async prepare(rank, run, signal) {
+      if (await dcIsRankTooOld(caller, rank, { timeoutMs: TIMEOUT_MS, signal }))
+        throw new DaosError('UNREACH', engineTooOldError(`rank ${rank}`).detail);
+      return engines.prepare(rank, run, signal);
+    },
+  };
+}
+
 /** Has a rank delete what targets hold of a pool; see `REBUILD_DISCARD`. */
 export async function discardTargets(
   caller: RpcCaller,
@@ -51,7 +65,7 @@ export async function discardTargets(
   await caller.call({ rank, tag: TAG_SYSTEM }, REBUILD_DISCARD, { pool, ...what }, { timeoutMs: DISCARD_TIMEOUT_MS });
 }
 
-/** See `REBUILD_AUDIT`. An engine of an earlier release vouches for nothing. */
+/** See `REBUILD_AUDIT`. */
 export async function auditTargets(
   caller: RpcCaller,
   pool: Uuid,
@@ -59,5 +73,5 @@ export async function auditTargets(
   containers: readonly ContainerAudit[],
 ): Promise<readonly Uuid[]> {
   const auditing = caller.call({ rank, tag: TAG_SYSTEM }, REBUILD_AUDIT, { pool, targets, containers }, { timeoutMs: DISCARD_TIMEOUT_MS });
-  return (await orEarlier(auditing, () => undefined))?.output.intact ?? [];
+  return (await auditing).output.intact;
 }

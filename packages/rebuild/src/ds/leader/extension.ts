@@ -17,7 +17,7 @@ import {
 import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 
 import { reconcilePool } from '../reconcile/restored_pool.js';
-import { auditTargets, discardTargets, rebuildEngines } from './engine_calls.js';
+import { auditTargets, discardTargets, supportedEngines } from './engine_calls.js';
 import { showRebuildMetrics } from './metrics.js';
 import { rebuildPoolOf } from './pool_metadata.js';
 import { RebuildLeader } from './rebuild_leader.js';
@@ -67,7 +67,7 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
     const leader = new RebuildLeader({
       name: `pool ${service.uuid}`,
       pool: rebuildPoolOf(service),
-      engines: rebuildEngines(xs.tls(POOL_SYSTEM).caller, service.uuid),
+      engines: supportedEngines(xs.tls(POOL_SYSTEM).caller, service.uuid),
       clock: systemClock,
       term: BigInt(service.leaderTerm),
       slots,

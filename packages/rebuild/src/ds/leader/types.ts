@@ -32,7 +32,6 @@ export interface EngineStatus extends RebuildCounts {
 export interface RebuildEngines {
   prepare(rank: number, run: RebuildRun, signal: AbortSignal): Promise<Epoch>;
   start(rank: number, run: RebuildRun, epoch: Epoch, signal: AbortSignal): Promise<void>;
-  /** Fails with DER_UNREG on an engine of an earlier release. */
   startAnnounced(rank: number, run: RebuildRun, epoch: Epoch, signal: AbortSignal): Promise<void>;
   seal(rank: number, run: RebuildRun, signal: AbortSignal): Promise<void>;
   status(rank: number, run: RebuildRun, signal: AbortSignal): Promise<EngineStatus>;

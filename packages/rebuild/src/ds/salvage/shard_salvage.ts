@@ -13,7 +13,7 @@ import {
   type UnitOid,
   type Uuid,
 } from '@daos/common';
-import { isInService, orEarlier } from '@daos/common/internal';
+import { isInService } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
 import { isDamaged } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
@@ -184,8 +184,8 @@ export class ShardSalvage {
     // unless the rank has failed as a whole, its targets may have stood in for each other
     if (map.rankDomain(self.rank)?.status !== ComponentStatus.UP) return false;
     const to = { rank: place.rank, tag: targetTag(place.target) };
-    const kept = await orEarlier(xs.cart.call(to, REBUILD_KEPT_SINCE, { pool }, { timeoutMs: TIMEOUT_MS, signal }), () => undefined);
-    return kept !== undefined && kept.output.epoch <= leftAt;
+    const kept = await xs.cart.call(to, REBUILD_KEPT_SINCE, { pool }, { timeoutMs: TIMEOUT_MS, signal });
+    return kept.output.epoch <= leftAt;
   }
 
   private isBesideDetached({ rank }: ShardPlace): boolean {

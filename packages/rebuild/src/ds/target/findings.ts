@@ -1,5 +1,4 @@
 import { MapOp, STATUS_MOVING, objectIdClass, poolMapUpdate, type UnitOid, type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { dsContReportLoss, dsContReportTolerance } from '@daos/container/ds';
 import { poolPlacement, type Placement } from '@daos/placement';
 
@@ -40,9 +39,7 @@ export class Findings {
     const { pool, map } = settings;
     for (const container of this.damaged) await this.context.askService(() => dsContReportLoss(xs, pool, container));
     for (const [container, failures] of this.weakened) {
-      await this.context.askService(() =>
-        orEarlier(dsContReportTolerance(xs, { pool, container, mapVersion: map.version, failures }), () => undefined),
-      );
+      await this.context.askService(() => dsContReportTolerance(xs, { pool, container, mapVersion: map.version, failures }));
     }
   }
 }

@@ -1,6 +1,5 @@
 import { targetTag, type RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, type PoolTarget } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { assert } from '@daos/gurt';
 
 import { REBUILD_ANNOUNCE, REBUILD_LIST, type MissingShardMessage } from '../../rpc.js';
@@ -12,8 +11,7 @@ const TIMEOUT_MS = 10_000;
 /** Resolves when a destination knows that this target has a work list for it. */
 export async function announceList(context: RunContext, destinationId: number): Promise<void> {
   const { pool, run } = context.settings;
-  // An engine of an earlier release reads the lists of all targets.
-  await orEarlier(callTarget(context, destinationId, REBUILD_ANNOUNCE, { pool, run, sourceId: ownTarget(context).id }), () => undefined);
+  await callTarget(context, destinationId, REBUILD_ANNOUNCE, { pool, run, sourceId: ownTarget(context).id });
 }
 
 /** Reads a page of the work list that a source has for this target. */

@@ -59,7 +59,6 @@ export interface StartArgs {
 export interface SealArgs {
   readonly pool: Uuid;
   readonly run: RunId;
-  readonly hasAllSources: boolean;
 }
 
 /** The runs of one target, one a pool. */
@@ -209,7 +208,7 @@ export function startRebuildTarget(xs: Xstream): void {
   const target = new RebuildTarget(xs);
   xs.operation(RebuildTargetOp.PREPARE, (args: PrepareArgs) => target.prepare(args));
   xs.operation(RebuildTargetOp.START, (args: StartArgs) => target.start(args));
-  xs.operation(RebuildTargetOp.SEAL, ({ pool, run, hasAllSources }: SealArgs) => target.runFor(pool, run).seal(hasAllSources));
+  xs.operation(RebuildTargetOp.SEAL, ({ pool, run }: SealArgs) => target.runFor(pool, run).seal());
   xs.operation(RebuildTargetOp.STATUS, (pool: Uuid) => target.status(pool));
   xs.operation(RebuildTargetOp.END, (pool: Uuid) => target.end(pool));
   xs.operation(RebuildTargetOp.AUDIT, (args: AuditArgs) => auditTarget(xs, args));

@@ -1,6 +1,5 @@
 import { targetTag } from '@daos/cart';
 import { DaosError, type UnitOid, type Uuid } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 import type { TargetXstream } from '@daos/engine';
 import { assert } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
@@ -51,8 +50,6 @@ export class ShardReads {
   private heldBytes = 0;
   /** Containers in which a read has met an undecided transaction. */
   private readonly undecided = new Set<Uuid>();
-  /** Ranks of a release without `REBUILD_READ_DOUBTS`. */
-  private readonly oldRanks = new Set<number>();
   /** When parts came that are not written yet. */
   private readonly cameAtMs = new WeakMap<VosExported, number>();
   private readonly memory = new ReplyMemory();
@@ -136,7 +133,7 @@ export class ShardReads {
         anchor,
       }),
     );
-    const rpc = this.rpc ?? (this.mayHaveDoubts(container) && !this.oldRanks.has(source.rank) ? REBUILD_READ_DOUBTS : REBUILD_READ);
+    const rpc = this.rpc ?? (this.mayHaveDoubts(container) ? REBUILD_READ_DOUBTS : REBUILD_READ);
     const lent = isLent ? this.memory.lend() : undefined;
     try {
       const to = { rank: source.rank, tag: targetTag(source.target) };
@@ -169,10 +166,6 @@ export class ShardReads {
       });
       return asked.slice(output.parts.length);
     } catch (error) {
-      if (rpc === REBUILD_READ_DOUBTS && isUnknownRpc(error)) {
-        this.oldRanks.add(source.rank);
-        return asked;
-      }
       for (const { reject } of asked) reject(error);
       return [];
     } finally {

@@ -1,5 +1,5 @@
 import { DaosError, isDaosError, type PoolTarget, type UnitOid, type Uuid } from '@daos/common';
-import { isInService, isReturning, orEarlier } from '@daos/common/internal';
+import { isInService, isReturning } from '@daos/common/internal';
 import { dsContIsUnclean } from '@daos/container/ds';
 import type { TargetXstream } from '@daos/engine';
 import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
@@ -57,9 +57,8 @@ export class TargetRun {
     return { shards: shards.map(messageOf), isEnd };
   }
 
-  /** No further list will be announced. With `hasAllSources`, any target may have one without announcing it. */
-  seal(hasAllSources: boolean): void {
-    if (hasAllSources) for (const { id } of this.settings.map.servingTargets()) this.sources.add(id);
+  /** No further list will be announced. */
+  seal(): void {
     this.sources.seal();
   }
 
@@ -123,7 +122,7 @@ export class TargetRun {
     const stranded = new StrandedShards(context.placement, own);
     const unclean: Uuid[] = [];
     for (const uuid of context.child.vos.containerList())
-      if (await context.askService(() => orEarlier(dsContIsUnclean(xs, settings.pool, uuid), () => true))) unclean.push(uuid);
+      if (await context.askService(() => dsContIsUnclean(xs, settings.pool, uuid))) unclean.push(uuid);
     await scanObjects(context, (container, { oid }, rules) => this.offer(container, oid, stranded.of(oid, rules)), unclean);
   }
 
