@@ -12,9 +12,9 @@ export {
   isArrayAkey,
   lifeAt,
   listChanges,
-  settleRewrite,
 } from './container/history.js';
 export { daosInitAs } from './daos.js';
 export { orAsLocalOwner } from './local_owner.js';
 export { withNamedOid } from './names.js';
 export { uuidOfCopy } from './pool.js';
+export { settleRewrite } from './deprecated.js';

@@ -413,7 +413,7 @@ export interface Pool extends AsyncDisposable {
   contFromGlobal(handle: Uint8Array, options?: OpOptions): Promise<Container>;
   /** DER_BUSY while handles are open, unless `force`. */
   contDestroy(labelOrUuid: string, options?: { force?: boolean } & OpOptions): Promise<void>;
-  /** Probes the pool's ranks, which takes up to 3 s if one is silent. DER_UNREG from servers of an earlier release. */
+  /** Probes the pool's ranks, which takes up to 3 s if one is silent. */
   health(options?: OpOptions): Promise<PoolHealth>;
   contList(options?: OpOptions): Promise<{ uuid: Uuid; label: string | undefined }[]>;
   /** Containers that satisfy the conditions, with their counters and times. DER_INVAL for more than 8 conditions. */

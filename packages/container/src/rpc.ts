@@ -254,17 +254,10 @@ export const POOL_FILTER_CONT = defineServiceRpc({
   reply: { containers: f.array(infoFields) },
 });
 
-/** Server to server: removes the container from all targets of a rank. Nothing there is success. */
-export const CONT_TGT_DESTROY = defineRpc({
-  ...cont,
-  name: 'CONT_TGT_DESTROY',
-  index: 22,
-  callers: 'servers',
-  request: { pool: f.uuid, container: f.uuid },
-  reply: {},
-});
-
-/** As `CONT_TGT_DESTROY`. `isPartial`: the targets of a faulty device were left out, and still have their shards. */
+/**
+ * Server to server: removes the container from all targets of a rank. Nothing there is success.
+ * `isPartial`: the targets of a faulty device were left out, and still have their shards.
+ */
 export const CONT_TGT_REMOVE = defineRpc({
   ...cont,
   name: 'CONT_TGT_REMOVE',
@@ -412,38 +405,11 @@ export const CONT_USAGE_QUERY = defineServiceRpc({
   request: { ...opened, needsQuota: f.bool },
   reply: usageFields,
 });
-/** Server to server: the use of all containers of the pool, for the administrator. */
-export const CONT_USAGE_LIST = defineServiceRpc({
-  ...cont,
-  name: 'CONT_USAGE_LIST',
-  index: 94,
-  callers: 'servers',
-  request: {},
-  reply: { containers: f.array(f.struct({ uuid: f.uuid, label: f.nullable(f.str), ...usageFields })) },
-});
-/** Server to server: a target renews its allowance. `verdict`: `QuotaVerdict`. */
-export const CONT_QUOTA_FETCH = defineServiceRpc({
-  ...cont,
-  name: 'CONT_QUOTA_FETCH',
-  index: 95,
-  callers: 'servers',
-  request: { container: f.uuid },
-  reply: { verdict: f.u32, usedBytes: f.int, quotaBytes: f.int, targetCount: f.u32 },
-});
-/** Server to server: tells all targets of a rank the quotas of containers, and returns for each its use on the listed `targets`. */
-export const CONT_TGT_USAGE = defineRpc({
-  ...cont,
-  name: 'CONT_TGT_USAGE',
-  index: 96,
-  callers: 'servers',
-  request: { pool: f.uuid, targets: f.array(f.u32), effort: f.u32, containers: f.array(f.struct({ uuid: f.uuid, quotaBytes: f.int })) },
-  reply: { usages: f.array(f.struct({ isCounted: f.bool, lowBytes: f.int, highBytes: f.int })) },
-});
 
-// The four RPCs above with retained bytes and the total quota. Those above remain for peers before 0.5.0.
 const limitFields = { quotaBytes: f.int, totalQuotaBytes: f.int };
 const takenFields = { usedBytes: f.int, retainedBytes: f.int };
 const spaceFields = { ...takenFields, ...limitFields, isComplete: f.bool };
+/** As `CONT_USAGE_QUERY`, which clients before 0.5.0 send, with retained bytes and the total quota. */
 export const CONT_SPACE_QUERY = defineServiceRpc({
   ...cont,
   name: 'CONT_SPACE_QUERY',
@@ -452,6 +418,7 @@ export const CONT_SPACE_QUERY = defineServiceRpc({
   request: { ...opened, needsQuota: f.bool },
   reply: spaceFields,
 });
+/** Server to server: the use of all containers of the pool, for the administrator. */
 export const CONT_SPACE_LIST = defineServiceRpc({
   ...cont,
   name: 'CONT_SPACE_LIST',
@@ -460,6 +427,7 @@ export const CONT_SPACE_LIST = defineServiceRpc({
   request: {},
   reply: { containers: f.array(f.struct({ uuid: f.uuid, label: f.nullable(f.str), ...spaceFields })) },
 });
+/** Server to server: a target renews its allowance. */
 export const CONT_SPACE_FETCH = defineServiceRpc({
   ...cont,
   name: 'CONT_SPACE_FETCH',
@@ -469,6 +437,7 @@ export const CONT_SPACE_FETCH = defineServiceRpc({
   reply: { ...takenFields, ...limitFields, isReclaiming: f.bool, targetCount: f.u32, cellRecords: f.u32 },
 });
 /** With `wantsReclaim`, the targets hasten the aggregation of the containers. */
+/** Server to server: tells all targets of a rank the quotas of containers, and returns for each its use on the listed `targets`. */
 export const CONT_TGT_SPACE = defineRpc({
   ...cont,
   name: 'CONT_TGT_SPACE',
@@ -546,3 +515,5 @@ export const CONT_TGT_REWRITE = defineRpc({
   request: { pool: f.uuid, container: f.uuid },
   reply: {},
 });
+
+export * from './deprecated.js';

@@ -76,11 +76,8 @@ export interface ContUsage {
   readonly isComplete: boolean;
 }
 
-/** Why targets are asked for their figures. EXACT: a write is about to be refused. Only those before 0.5.0 tell the others apart. */
+/** Why targets are asked for their figures. EXACT: a write is about to be refused. They treat the others alike. */
 export const UsageEffort = { ESTIMATE: 0, BACKGROUND: 1, FRESH: 2, EXACT: 3 } as const;
-
-/** The reply to a target before 0.5.0 that asks whether it may go on writing. */
-export const QuotaVerdict = { OPEN: 0, FULL: 1, UNDECIDED: 2 } as const;
 
 /** Among the capabilities that targets get with a handle: the container has a quota. Earlier releases ignore the bit. */
 export const GRANT_HAS_QUOTA = 1 << 30;

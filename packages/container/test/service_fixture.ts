@@ -72,7 +72,6 @@ export class FakeTargets implements ContServiceHost {
     this.snapshotsTaken.push(epoch);
   }
 
-  checkCanDiscard: ContServiceHost['checkCanDiscard'] = () => Promise.resolve();
   quiesce: ContServiceHost['quiesce'] = () => Promise.resolve();
   discard: ContServiceHost['discard'] = () => Promise.resolve(true);
 

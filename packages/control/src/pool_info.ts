@@ -66,7 +66,7 @@ export interface PoolInfo {
   readonly deadRanks: RankSet | undefined;
   readonly layoutVersion: number;
   readonly upgradeLayoutVersion: number;
-  /** Absent without the space, and from servers before 0.7.0. */
+  /** Absent without the space. */
   readonly featureLevel?: number;
   /** The level that `dmg pool upgrade` reaches. */
   readonly upgradeFeatureLevel?: number;
@@ -76,7 +76,6 @@ export interface PoolInfo {
   readonly mdOnSsd: boolean;
   readonly selfHealPolicy: string;
   readonly sysSelfHealPolicy?: string | undefined;
-  /** Undefined also from servers of an earlier release. */
   readonly health?: PoolHealth | undefined;
 }
 

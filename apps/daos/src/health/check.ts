@@ -1,6 +1,5 @@
 import type { Daos } from '@daos/client';
 import { isDaosError } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import {
   DAOS_VERSION,
   RankSet,
@@ -48,9 +47,9 @@ async function checkPool(daos: Daos, { uuid, label }: ListedPool, signal: AbortS
   const options = { signal, timeoutMs: CONNECT_TIMEOUT_MS };
   try {
     const pool = await connectPool(daos, uuid, 'ro', signal);
-    const [found, health] = await Promise.all([pool.query(options), orEarlier(pool.health(options), () => undefined)]);
+    const [found, health] = await Promise.all([pool.query(options), pool.health(options)]);
     await pool.close();
-    const isDegraded = found.isDegraded || health?.isDegraded === true;
+    const isDegraded = found.isDegraded || health.isDegraded;
     return { name, info: { ...poolInfoOf({ ...found, isDegraded }, { healthOnly: true }), health } };
   } catch (error) {
     if (signal.aborted) throw error;

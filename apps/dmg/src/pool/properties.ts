@@ -20,7 +20,7 @@ export async function runGet(context: VerbContext): Promise<VerbResult> {
   return { json: shown.map(({ name, description, json }) => ({ name, description, value: json })) };
 }
 
-/** A server of an earlier release rejects a request that has a newer property, so each is then requested on its own. */
+/** A server of the original DAOS rejects a request that has a property that it lacks, so each is then requested on its own. */
 async function knownProperties(client: ControlClient, pool: string, numbers: readonly number[]): Promise<PoolProperty[]> {
   const unlessUnknown = (error: unknown): PoolProperty[] => {
     if (isDaosError(rootCause(error), 'INVAL')) return [];

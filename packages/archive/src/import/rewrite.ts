@@ -1,7 +1,6 @@
 import type { Container } from '@daos/client';
-import { abortRewrite, beginRewrite, checkChangeLog, endRewrite, listChanges, settleRewrite } from '@daos/client/internal';
+import { abortRewrite, beginRewrite, checkChangeLog, endRewrite, listChanges } from '@daos/client/internal';
 import { isDaosError, type Epoch, type ObjectId } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { ContextError, describeError, rootCause } from '@daos/control';
 import { checkSnapshots } from '@daos/dfs/internal';
 
@@ -25,7 +24,7 @@ export interface RollbackOptions {
  * rollback or restore, it undoes that, needs no space, and returns the same snapshot.
  */
 export async function rollbackContainer(container: Container, snapshot: Epoch, options: RollbackOptions): Promise<Epoch> {
-  const undone = await orEarlier(abortRewrite(container, snapshot, options), () => undefined).catch(explain);
+  const undone = await abortRewrite(container, snapshot, options).catch(explain);
   if (undone !== undefined) return undone;
   const rewrite = await Rewrite.begin(container, 'rollback', options.force ? 'evict' : 'refuse');
   try {
@@ -109,20 +108,13 @@ export class Rewrite {
   async abort(notice: (text: string) => void): Promise<void> {
     const { container, stable } = this;
     try {
-      await orEarlier(abortRewrite(container, stable), () => this.writeBack()).catch(explain);
+      await abortRewrite(container, stable).catch(explain);
     } catch (error) {
       // The servers or another command may end this rewrite. A rollback to `stable` would then remove newer data.
       const remedy = 'this shows whether it is, and the command that ends that: daos health check';
       return notice(`the undo was not confirmed (${describeError(error)}), so the container may still be read-only; ${remedy}`);
     }
     await dropSnapshot(container, stable, notice);
-  }
-
-  /** Engines before 0.7.0 cannot discard epochs, so the earlier state is written again. */
-  private async writeBack(): Promise<void> {
-    await settleRewrite(this.container);
-    await this.revert(this.stable, new AbortController().signal);
-    await endRewrite(this.container);
   }
 }
 

@@ -3,7 +3,6 @@ import {
   DaosError,
   ObjectType,
   generateOid,
-  isDaosError,
   objectClassList,
   objectClassParse,
   objectIdToString,
@@ -110,11 +109,8 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   }
 
   async space(options?: OpOptions): ReturnType<Container['space']> {
-    const limited = dcContUsage(this.dc, true, options).catch((error: unknown) => {
-      if (!isDaosError(error, 'NOTSUPPORTED')) throw error;
-    });
-    const [pool, usage] = await Promise.all([this.poolSpace(options), limited]);
-    if (!usage?.quotaBytes && !usage?.totalQuotaBytes) return pool;
+    const [pool, usage] = await Promise.all([this.poolSpace(options), dcContUsage(this.dc, true, options)]);
+    if (!usage.quotaBytes && !usage.totalQuotaBytes) return pool;
     const [quota, totalQuota] = [usage.quotaBytes || Infinity, usage.totalQuotaBytes || Infinity];
     const freeBytes = Math.max(0, Math.min(quota, totalQuota - usage.retainedBytes) - usage.usedBytes);
     return { ...pool, totalBytes: Math.min(quota, totalQuota), freeBytes, availableBytes: Math.min(freeBytes, pool.availableBytes) };

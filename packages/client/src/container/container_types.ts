@@ -99,7 +99,7 @@ export interface ContainerMetadata {
   query(options?: OpOptions): Promise<ContainerInfo>;
   /** The part of `query` that needs no permission to read properties. */
   counters(options?: OpOptions): Promise<ContainerCounters>;
-  /** Asks every engine of the pool. An upper bound while the container is being modified. DER_NOTSUPPORTED with earlier servers. */
+  /** Asks every engine of the pool. An upper bound while the container is being modified. */
   usage(options?: OpOptions): Promise<ContainerUsage>;
   /** Properties by number (container properties start at 0x1000), as stored. */
   getProps(names?: readonly string[], options?: OpOptions): Promise<PropValue[]>;
@@ -183,7 +183,7 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
   /**
    * Size and free space of the container's pool, summed over its tiers, and `availableBytes`: how much data can still be written to this
    * container. That excludes the targets' reserves, is limited by the fullest target, and assumes `rd_fac + 1` replicas (erasure-coded
-   * objects fit more). Servers of earlier releases do not report their reserves, so it includes them there. `availableFiles`
+   * objects fit more). `availableFiles`
    * estimates how many files of 1,000 bytes still fit, and `totalFiles` adds those that the metadata in use would amount to.
    */
   poolSpace(

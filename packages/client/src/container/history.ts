@@ -41,7 +41,7 @@ export async function checkChangeLog(container: Container): Promise<void> {
   await dcObjListChanges(dc, dc.info.openTime);
 }
 
-/** For an akey that has no value at a snapshot. False with servers before 0.7.0. */
+/** For an akey that has no value at a snapshot. */
 export async function isArrayAkey(
   container: Container,
   { oid, dkey, akey }: { readonly oid: ObjectId; readonly dkey: Uint8Array; readonly akey: Uint8Array },
@@ -69,13 +69,6 @@ export function beginRewrite(
   return dcContBeginRewrite(dcOf(container), name, otherWriters);
 }
 
-/** For the owner of a rewrite: resolves when each of its failed or cancelled modifications is in the change log, or never will be. */
-export async function settleRewrite(container: Container): Promise<void> {
-  await dcObjSettleFailed(dcOf(container));
-  // Resuming makes the targets finish what they have begun.
-  await beginRewrite(container, '', 'keep');
-}
-
 /** Shows all modifications since `beginRewrite` at once. With a name, it also takes a snapshot of them. */
 export function endRewrite(container: Container, name?: string): Promise<void> {
   return dcContEndRewrite(dcOf(container), name);
@@ -84,7 +77,7 @@ export function endRewrite(container: Container, name?: string): Promise<void> {
 /**
  * Undoes the rewrite whose snapshot is `stable`, or with 0 the one that this handle owns. It needs no free space. Returns that snapshot,
  * which stays, or undefined if there is no such rewrite. `force` evicts its owner; otherwise that fails it with DER_BUSY.
- * After DER_INPROGRESS the servers complete it by themselves. DER_UNREG if one of them is older than 0.7.0.
+ * After DER_INPROGRESS the servers complete it by themselves.
  */
 export async function abortRewrite(
   container: Container,
@@ -103,7 +96,6 @@ export async function abortRewrite(
   return first.stable > 0n ? first.stable : undefined;
 }
 
-/** DER_NOTSUPPORTED with servers before 0.7.0. */
 export function changeHold(container: Container, change: HoldChange): Promise<void> {
   return dcContChangeHold(dcOf(container), change);
 }

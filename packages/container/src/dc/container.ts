@@ -32,7 +32,7 @@ export interface DcCont {
   readonly redundancyFactor: number;
   readonly redundancyLevel: number;
   readonly objectVersion: number;
-  /** How many records a cell of an erasure-coded array has. Servers of an earlier version do not tell, and have none. */
+  /** How many records a cell of an erasure-coded array has. */
   readonly cellRecords?: number | undefined;
   /** As the open reply had it. */
   readonly info: ContInfo;

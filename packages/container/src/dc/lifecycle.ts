@@ -1,5 +1,4 @@
 import { CONTAINER_LABEL_NOT_SET, DaosError, isDaosError, isUuid, uuidGenerate, type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import type { DcOptions, DcPool } from '@daos/pool/dc';
 import { propsToWire } from '@daos/pool/rpc';
 
@@ -8,8 +7,6 @@ import {
   CONT_CREATE,
   CONT_DESTROY,
   CONT_DESTROY_BYLABEL,
-  CONT_OPEN,
-  CONT_OPEN_BYLABEL,
   CONT_OPEN_CELLS,
   CONT_OPEN_RECONNECTING,
   POOL_FILTER_CONT,
@@ -60,19 +57,12 @@ interface OpenRequest {
   readonly flags: number;
 }
 
-function openReconnecting(pool: DcPool, request: OpenRequest & { readonly replaces?: Uuid }, options: DcOptions): Promise<OpenReply> {
-  const opening = pool.call(CONT_OPEN_RECONNECTING, request, options).then(({ body }): OpenReply => body);
-  return orEarlier(opening, () => open(pool, request, options));
+async function openReconnecting(pool: DcPool, request: OpenRequest & { readonly replaces?: Uuid }, options: DcOptions): Promise<OpenReply> {
+  return (await pool.call(CONT_OPEN_RECONNECTING, request, options)).body;
 }
 
 async function open(pool: DcPool, request: OpenRequest, options: DcOptions): Promise<OpenReply> {
-  const { container, label, contHandle, flags } = request;
-  const { body } = await orEarlier(pool.call(CONT_OPEN_CELLS, request, options), () =>
-    container
-      ? pool.call(CONT_OPEN, { container, contHandle, flags }, options)
-      : pool.call(CONT_OPEN_BYLABEL, { label, contHandle, flags }, options),
-  );
-  return body;
+  return (await pool.call(CONT_OPEN_CELLS, request, options)).body;
 }
 
 /**

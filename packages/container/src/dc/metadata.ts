@@ -1,5 +1,5 @@
 import { DaosError, type Epoch } from '@daos/common';
-import { FeatureLevel, needsLevel, orEarlier } from '@daos/common/internal';
+import { FeatureLevel } from '@daos/common/internal';
 import type { DcOptions } from '@daos/pool/dc';
 import { propsFromWire, propsToWire, type PropEntry } from '@daos/pool/rpc';
 
@@ -18,15 +18,12 @@ import {
   CONT_SNAP_CREATE_NAMED,
   CONT_SNAP_DESTROY,
   CONT_SNAP_LIST,
-  CONT_SNAP_LIST_NAMED,
   CONT_SPACE_QUERY,
-  CONT_USAGE_QUERY,
 } from '../rpc.js';
 import { CONT_SNAP_HOLD, CONT_SNAP_LIST_HELD } from '../hold_rpc.js';
 import { OtherWriters, type ContInfo, type ContSnapshot, type ContUsage, type HoldChange, type UndoStatus } from '../types.js';
 import type { DcCont } from './container.js';
 import { contCall } from './reconnect.js';
-import { NO_TOTALS } from '../fallback.js';
 
 /** Counters and times of the container as they are now. */
 export async function dcContQuery(cont: DcCont, options: DcOptions = {}): Promise<ContInfo> {
@@ -62,10 +59,9 @@ export async function dcContAllocOids(cont: DcCont, count: number, options: DcOp
 
 /** One `lo` value, and whether the pool has bounded arrays. */
 export async function dcContAllocFileOids(cont: DcCont, options: DcOptions = {}): Promise<{ lo: bigint; hasBounds: boolean }> {
-  const hasBounds = (cont.pool.featureLevel ?? 0) >= FeatureLevel.BOUNDS;
-  const allocate = async (): Promise<{ lo: bigint; hasBounds: boolean }> => ({ lo: await dcContAllocOids(cont, 1, options), hasBounds });
+  if ((cont.pool.featureLevel ?? 0) >= FeatureLevel.BOUNDS) return { lo: await dcContAllocOids(cont, 1, options), hasBounds: true };
   // A pool without a recorded level may have them too.
-  return hasBounds ? allocate() : orEarlier(contCall(cont, CONT_FILE_OID_ALLOC, {}, options), allocate);
+  return contCall(cont, CONT_FILE_OID_ALLOC, {}, options);
 }
 
 /** Keeps the present state readable; returns its epoch. DER_NO_PERM without write access, DER_EXIST or DER_INVAL for the name. */
@@ -74,34 +70,23 @@ export async function dcContCreateSnapshot(
   { name, ...options }: DcOptions & { readonly name?: string | undefined } = {},
 ): Promise<Epoch> {
   if (name === undefined) return (await contCall(cont, CONT_SNAP_CREATE, {}, options)).epoch;
-  return (await needsLevel(FeatureLevel.QUOTAS, 'name a snapshot', contCall(cont, CONT_SNAP_CREATE_NAMED, { name }, options))).epoch;
-}
-
-interface Listing {
-  readonly snapshots: readonly (Partial<ContSnapshot> & { readonly epoch: Epoch })[];
+  return (await contCall(cont, CONT_SNAP_CREATE_NAMED, { name }, options)).epoch;
 }
 
 /** All snapshots with their names and holds, ascending by epoch. */
 export async function dcContListNamedSnapshots(cont: DcCont, options: DcOptions = {}): Promise<ContSnapshot[]> {
-  const unnamed = async (): Promise<Listing> => ({ snapshots: (await dcContListSnapshots(cont, options)).map((epoch) => ({ epoch })) });
-  const named = (): Promise<Listing> => orEarlier(contCall(cont, CONT_SNAP_LIST_NAMED, {}, options), unnamed);
-  const { snapshots } = await orEarlier(contCall(cont, CONT_SNAP_LIST_HELD, {}, options), named);
+  const { snapshots } = await contCall(cont, CONT_SNAP_LIST_HELD, {}, options);
   return snapshots.map(({ epoch, name, holds }) => ({ epoch, name, ...(holds && { holds }) }));
 }
 
 /** See CONT_SNAP_HOLD. */
 export async function dcContChangeHold(cont: DcCont, change: HoldChange): Promise<void> {
-  await needsLevel(FeatureLevel.UNDO, 'hold or release a snapshot', contCall(cont, CONT_SNAP_HOLD, change, {}));
+  await contCall(cont, CONT_SNAP_HOLD, change, {});
 }
 
-/** See CONT_USAGE_QUERY. DER_NOTSUPPORTED while a server runs an earlier release. */
+/** See CONT_SPACE_QUERY. */
 export function dcContUsage(cont: DcCont, needsQuota: boolean, options: DcOptions = {}): Promise<ContUsage> {
-  const earlier = async (): Promise<ContUsage> => ({ ...NO_TOTALS, ...(await contCall(cont, CONT_USAGE_QUERY, { needsQuota }, options)) });
-  return needsLevel(
-    FeatureLevel.QUOTAS,
-    'query the use of a container',
-    orEarlier(contCall(cont, CONT_SPACE_QUERY, { needsQuota }, options), earlier),
-  );
+  return contCall(cont, CONT_SPACE_QUERY, { needsQuota }, options);
 }
 
 /** Epochs of all snapshots, ascending. */
@@ -125,8 +110,7 @@ export function dcContBeginRewrite(
   name: string,
   writers: keyof typeof OtherWriters,
 ): Promise<{ stable: Epoch; isResumed: boolean }> {
-  const beginning = contCall(cont, CONT_REWRITE_BEGIN, { name, writers: OtherWriters[writers] }, {});
-  return needsLevel(FeatureLevel.CHANGE_LOG, 'roll back or restore an increment', beginning);
+  return contCall(cont, CONT_REWRITE_BEGIN, { name, writers: OtherWriters[writers] }, {});
 }
 
 /** See CONT_REWRITE_ABORT. */

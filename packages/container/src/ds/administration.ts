@@ -1,11 +1,9 @@
 import { ContProp, isUuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 import { svcCall, type PoolSvcTarget } from '@daos/pool/ds';
 import { propsToWire, type PoolContainer } from '@daos/pool/rpc';
 
-import { CONT_PROP_SET_BYLABEL, CONT_SPACE_LIST, CONT_USAGE_LIST, type ContUsage } from '../rpc.js';
-import { NO_TOTALS } from '../fallback.js';
+import { CONT_PROP_SET_BYLABEL, CONT_SPACE_LIST, type ContUsage } from '../rpc.js';
 
 /**
  * Changes owner and group (`name@`) of a container in the name of the administrator, from the system xstream of any
@@ -27,8 +25,6 @@ export async function dsContSetOwner(
 
 /** The containers of a pool with their use and quota, from the system xstream of any engine. */
 export async function dsContListUsage(xs: Xstream, pool: PoolSvcTarget): Promise<(PoolContainer & ContUsage)[]> {
-  const { containers } = await orEarlier(svcCall(xs, pool, CONT_SPACE_LIST, {}), async () => ({
-    containers: (await svcCall(xs, pool, CONT_USAGE_LIST, {})).containers.map((one) => ({ ...NO_TOTALS, ...one })),
-  }));
+  const { containers } = await svcCall(xs, pool, CONT_SPACE_LIST, {});
   return containers.map((container) => ({ ...container, label: container.label }));
 }

@@ -94,8 +94,6 @@ export interface ContServiceHost {
   snapshotTaken(ranks: readonly number[], pool: Uuid, container: Uuid, epoch: Epoch): Promise<void>;
   /** Makes the targets of the ranks query the container's `Rewrite` before their next request. Throws the first failure. */
   rewriteChanging(ranks: readonly number[], pool: Uuid, container: Uuid): Promise<void>;
-  /** DER_UNREG if one of the ranks is older than 0.7.0, and lacks the next two. */
-  checkCanDiscard(ranks: readonly number[]): Promise<void>;
   /** See CONT_TGT_QUIESCE. Afterwards this engine's clock is ahead of the target's writes. */
   quiesce(target: PoolTarget, pool: Uuid, container: Uuid): Promise<void>;
   /** See CONT_TGT_DISCARD. */

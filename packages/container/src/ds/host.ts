@@ -1,13 +1,10 @@
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
 import { DaosError, Retry, pause, type Epoch, type EpochRange, type PoolTarget, type RetryClock, type Uuid } from '@daos/common';
-import { FeatureLevel, isUnknownRpc, olderServerError, orEarlier } from '@daos/common/internal';
 import { getLogger, systemClock } from '@daos/gurt';
 import type { PoolSystem } from '@daos/pool/ds';
-import { engineLevel } from '@daos/pool/internal';
 
 import {
   CONT_TGT_CLOSE,
-  CONT_TGT_DESTROY,
   CONT_TGT_DISCARD,
   CONT_TGT_OPEN,
   CONT_TGT_REMOVE,
@@ -17,11 +14,9 @@ import {
   CONT_TGT_SNAPSHOT_NOTIFY,
   CONT_TGT_SPACE,
   CONT_TGT_STATUS,
-  CONT_TGT_USAGE,
 } from '../rpc.js';
 import type { ContGrant, ContServiceHost, RevokeOptions } from './cont_service.js';
 import { sumReports, type UsageReport, type UsageRequest } from './quota/reports.js';
-import { reportOf } from './quota/earlier_release.js';
 
 const RANK_TIMEOUT_MS = 15_000;
 /** How long an open or a close waits for a rank. It locks the service meanwhile, so every other client waits too. */
@@ -66,13 +61,6 @@ export class ContRanks implements ContServiceHost {
     await this.allPresent(ranks, (rank) => this.one(rank, CONT_TGT_REWRITE, { pool, container }));
   }
 
-  async checkCanDiscard(ranks: readonly number[]): Promise<void> {
-    await this.allPresent(ranks, async (rank) => {
-      if ((await engineLevel(this.system.caller, rank)) < FeatureLevel.UNDO)
-        throw new DaosError('UNREG', 'its release cannot discard epochs');
-    });
-  }
-
   async quiesce({ rank, index }: PoolTarget, pool: Uuid, container: Uuid): Promise<void> {
     await this.one(rank, CONT_TGT_QUIESCE, { pool, container, targets: [index] }).catch(undoFailure(rank));
   }
@@ -94,10 +82,7 @@ export class ContRanks implements ContServiceHost {
     const input = { pool, container };
     const partial: number[] = [];
     const left = await this.allPresent(alive, async (rank) => {
-      const { isPartial } = await orEarlier(this.one(rank, CONT_TGT_REMOVE, input), async () => {
-        await this.one(rank, CONT_TGT_DESTROY, input);
-        return { isPartial: false };
-      });
+      const { isPartial } = await this.one(rank, CONT_TGT_REMOVE, input);
       if (isPartial) partial.push(rank);
     });
     return ranks.filter((rank) => !alive.includes(rank) || left.includes(rank) || partial.includes(rank));
@@ -107,9 +92,7 @@ export class ContRanks implements ContServiceHost {
     const reports: (readonly UsageReport[])[] = [];
     await this.allPresent(this.alive([...targets.keys()]), async (rank) => {
       const input = { ...request, targets: targets.get(rank) ?? [] };
-      const { usages } = await orEarlier(this.one(rank, CONT_TGT_SPACE, input), async () => ({
-        usages: (await this.one(rank, CONT_TGT_USAGE, input)).usages.map((bounds) => reportOf(bounds, request.effort)),
-      }));
+      const { usages } = await this.one(rank, CONT_TGT_SPACE, input);
       reports.push(usages);
     });
     return sumReports(reports, request.containers.length);
@@ -178,9 +161,7 @@ export class ContRanks implements ContServiceHost {
 
 function undoFailure(rank: number): (error: unknown) => never {
   return (error) => {
-    throw isUnknownRpc(error)
-      ? olderServerError(FeatureLevel.UNDO, 'discard an aborted rollback or restore', `rank ${rank}`)
-      : named(rank, error);
+    throw named(rank, error);
   };
 }
 

@@ -455,7 +455,7 @@ export function dsContPlacement(xs: TargetXstream, pool: Uuid, container: Uuid):
   return xs.onSystem<ContUuids, ContPlacement>(ContTargetOp.PLACEMENT, { pool, container });
 }
 
-/** Asks the leader. DER_NONEXIST when the container is gone, DER_UNREG from a release that cannot tell. */
+/** Asks the leader. DER_NONEXIST when the container is gone. */
 export async function dsContIsUnclean(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<boolean> {
   const { isUnclean, healthyVersion } = await xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container });
   // it has recovered only under a map that this target does not have yet

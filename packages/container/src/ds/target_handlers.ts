@@ -1,6 +1,5 @@
 import type { RpcDef } from '@daos/cart';
 import { DaosError, UUID_NIL, type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { failPoint } from '@daos/engine';
 import { FailId } from '@daos/gurt';
 import { dcRsvcCall, type DcOptions } from '@daos/pool/dc';
@@ -11,14 +10,12 @@ import {
   CONT_HEALTH_FETCH,
   CONT_HISTORY_FETCH,
   CONT_PLACEMENT_FETCH,
-  CONT_QUOTA_FETCH,
   CONT_REPORT_LOSS,
   CONT_REPORT_TOLERANCE,
   CONT_REWRITE_FETCH,
   CONT_SPACE_FETCH,
   CONT_SPACE_LIST,
   CONT_TGT_CLOSE,
-  CONT_TGT_DESTROY,
   CONT_TGT_OPEN,
   CONT_TGT_REMOVE,
   CONT_TGT_REWRITE,
@@ -26,8 +23,6 @@ import {
   CONT_TGT_SNAPSHOT_NOTIFY,
   CONT_TGT_SPACE,
   CONT_TGT_STATUS,
-  CONT_TGT_USAGE,
-  CONT_USAGE_LIST,
 } from '../rpc.js';
 import type { ContHistory } from './aggregate/host.js';
 import type { ContGrant } from './cont_service.js';
@@ -43,8 +38,6 @@ import type { HandleUuid } from './target.js';
 import { ContTargetOp, type ContUuids } from './target_op.js';
 import type { ReportedTolerance } from './tolerance.js';
 import { serveUndos } from './undo/serve.js';
-import { NO_TOTALS } from '../fallback.js';
-import { boundsOf, stateOf, verdictOf } from './quota/earlier_release.js';
 
 /** How long a target's question to the leader may take. */
 const FETCH_TIMEOUT_MS = 20_000;
@@ -81,7 +74,6 @@ function serveNotices(system: PoolSystem): void {
   relay(CONT_TGT_CLOSE, ContTargetOp.REVOKE);
   relay(CONT_TGT_STATUS, ContTargetOp.STATUS);
   relay(CONT_TGT_REWRITE, ContTargetOp.REWRITE_CHANGING);
-  relay(CONT_TGT_DESTROY, ContTargetOp.DESTROY);
   relay(CONT_TGT_SNAPSHOT_NOTIFY, ContTargetOp.SNAPSHOT_TAKEN);
   relay(CONT_TGT_SNAPSHOT_DELETED, ContTargetOp.SNAPSHOT_DELETED);
   caller.handle(CONT_TGT_REMOVE, async (request) => {
@@ -199,31 +191,15 @@ function serveQuotas(system: PoolSystem, of: FindContService): void {
     checkServer(CONT_TGT_SPACE.name, request);
     return { output: { usages: await report(request.input) } };
   });
-  caller.handle(CONT_TGT_USAGE, async (request) => {
-    checkServer(CONT_TGT_USAGE.name, request);
-    const containers = request.input.containers.map((one) => ({ ...one, ...NO_TOTALS, usedBytes: 0 }));
-    return { output: { usages: (await report({ ...request.input, containers, wantsReclaim: false })).map(boundsOf) } };
-  });
   servePoolRpc(system, CONT_SPACE_LIST, async (context) => ({ body: { containers: await of(context).quotas.list() } }), serverOnly);
-  servePoolRpc(system, CONT_USAGE_LIST, async (context) => ({ body: { containers: await of(context).quotas.list() } }), serverOnly);
   servePoolRpc(
     system,
     CONT_SPACE_FETCH,
     async (context) => ({ body: await of(context).quotas.decide(context.body.container) }),
     serverOnly,
   );
-  servePoolRpc(
-    system,
-    CONT_QUOTA_FETCH,
-    async (context) => ({ body: verdictOf(await of(context).quotas.decide(context.body.container)) }),
-    serverOnly,
-  );
   xs.operation(ContTargetOp.QUOTA, async ({ pool, container }: ContUuids): Promise<QuotaState> => {
-    const [peer, options] = [system.peer(pool), fetchOptions(system)];
-    return orEarlier(
-      dcRsvcCall(peer, CONT_SPACE_FETCH, UUID_NIL, { container }, options).then(({ body }) => body),
-      async () => stateOf((await dcRsvcCall(peer, CONT_QUOTA_FETCH, UUID_NIL, { container }, options)).body),
-    );
+    return (await dcRsvcCall(system.peer(pool), CONT_SPACE_FETCH, UUID_NIL, { container }, fetchOptions(system))).body;
   });
 }
 
@@ -238,11 +214,7 @@ function serveRewrite(system: PoolSystem, of: FindContService): void {
       }),
     { serverOnly: true },
   );
-  system.xs.operation(ContTargetOp.REWRITE, ({ pool, container }: ContUuids): Promise<Rewrite | undefined> => {
-    const fetching = dcRsvcCall(system.peer(pool), CONT_REWRITE_FETCH, UUID_NIL, { container }, fetchOptions(system));
-    return orEarlier(
-      fetching.then(({ body }) => body.rewrite),
-      () => Promise.resolve(undefined),
-    );
+  system.xs.operation(ContTargetOp.REWRITE, async ({ pool, container }: ContUuids): Promise<Rewrite | undefined> => {
+    return (await dcRsvcCall(system.peer(pool), CONT_REWRITE_FETCH, UUID_NIL, { container }, fetchOptions(system))).body.rewrite;
   });
 }

@@ -69,7 +69,7 @@ function store(tx: RdbTx, container: Uuid, report: ReportedTolerance): void {
   tx.update(contPath(container), ContKey.TOLERANCE, codec.encode(report));
 }
 
-/** Sends a target's report to the container service. DER_NONEXIST when the container is gone, DER_UNREG from an earlier release. */
+/** Sends a target's report to the container service. DER_NONEXIST when the container is gone. */
 export function dsContReportTolerance(xs: TargetXstream, report: ContUuids & ReportedTolerance): Promise<void> {
   return xs.onSystem<ContUuids & ReportedTolerance, void>(ContTargetOp.REPORT_TOLERANCE, report);
 }

@@ -52,13 +52,11 @@ describe('aborting a rewrite', () => {
     expect(await get('changed', 'deleted', 'added')).toEqual(['old', 'old', undefined]);
   });
 
-  it('changes nothing for another snapshot, beside an older engine, or beside its owner without force', async () => {
+  it('changes nothing for another snapshot, or beside its owner without force', async () => {
     const stable = await begin();
     expect(await abort(stable - 1n)).toMatchObject({ stable: 0n });
     expect(await abort(0n, other)).toMatchObject({ stable: 0n });
     await expect(abort(stable, other)).rejects.toMatchObject({ der: 'BUSY' });
-    fixture.targets.checkCanDiscard = () => Promise.reject(new DaosError('UNREG'));
-    await expect(abort(stable, other, true)).rejects.toMatchObject({ der: 'UNREG' });
     expect([await rewrite(), discards]).toEqual([{ owner: owner.handle, stable }, []]);
   });
 

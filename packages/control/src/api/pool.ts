@@ -230,7 +230,7 @@ export async function poolQueryTargets(
   return client.callMs('PoolQueryTargetReq', POOL_QUERY_TARGET, message, { ...options, canRetry: canRetryPool });
 }
 
-/** The containers of a pool with their use and quota. Servers of an earlier release return the UUIDs only. */
+/** The containers of a pool with their use and quota. */
 export function poolContainerUsage(client: ControlClient, pool: string, options: ControlOptions = {}): Promise<ListContResp> {
   const message = ListContReq.fromPartial({ sys: client.sys, id: pool, withUsage: true });
   return client.callMs('ListContReq', LIST_CONTAINERS, message, { ...options, canRetry: canRetryPool });

@@ -1,7 +1,6 @@
 import { targetTag, type RpcCaller, type RpcDef } from '@daos/cart';
 import { RelayCaller } from '@daos/cart/internal';
 import { isDaosError, type Epoch } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 import { dsContIsUnclean, dsContShard } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
 import { systemClock } from '@daos/gurt';
@@ -121,7 +120,7 @@ export class TargetHost implements DtxHost {
     try {
       return await dsContIsUnclean(this.xs, pool, container);
     } catch (error) {
-      if (isUnknownRpc(error) || isDaosError(error, 'NONEXIST')) return false;
+      if (isDaosError(error, 'NONEXIST')) return false;
       throw error;
     }
   }

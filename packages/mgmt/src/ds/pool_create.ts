@@ -42,7 +42,9 @@ export async function mgmtPoolCreate(xs: Xstream, request: PoolCreateReq): Promi
     const faulty = await faultyDevicesOf(xs.tls(POOL_SYSTEM), ranks);
     if (faulty.length > 0) await dsPoolSvcOmit(xs, { poolUuid, svcRanks: service.svcRanks, timeoutMs: SERVICE_CREATE_TIMEOUT_MS }, faulty);
     if (request.shareTiers && !request.properties.some(({ number }) => number === PoolProp.TIER_SPLIT)) {
-      await shareTiers(xs, poolUuid, service.svcRanks);
+      await dsPoolSvcSetProp(xs, { poolUuid, svcRanks: service.svcRanks, timeoutMs: SERVICE_CREATE_TIMEOUT_MS }, [
+        { number: PoolProp.TIER_SPLIT, value: TierSplit.shared },
+      ]);
     }
     return {
       svcLdr: service.leaderRank,
@@ -56,18 +58,6 @@ export async function mgmtPoolCreate(xs: Xstream, request: PoolCreateReq): Promi
       log.error(`cannot remove all shards of pool ${poolUuid}: ${errorMessage(cause)}`);
     });
     throw error;
-  }
-}
-
-/** A step of its own, because a pool service of an earlier release rejects the property. Its pool gets it from `dmg pool upgrade`. */
-async function shareTiers(xs: Xstream, poolUuid: Uuid, svcRanks: readonly number[]): Promise<void> {
-  try {
-    await dsPoolSvcSetProp(xs, { poolUuid, svcRanks, timeoutMs: SERVICE_CREATE_TIMEOUT_MS }, [
-      { number: PoolProp.TIER_SPLIT, value: TierSplit.shared },
-    ]);
-  } catch (error) {
-    if (!isDaosError(error, 'INVAL')) throw error;
-    log.warn(`pool ${poolUuid} has a fixed split between its tiers until "dmg pool upgrade": ${error.message}`);
   }
 }
 

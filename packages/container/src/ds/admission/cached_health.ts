@@ -1,5 +1,4 @@
 import { type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 
 import type { ContHealth } from '../redundancy.js';
 import { LeaderQuery } from './leader_query.js';
@@ -23,7 +22,6 @@ export class CachedHealth {
   /** While unclean: the pool map version at which the container was last healthy. */
   healthyVersion = 0;
   private verifiedVersion: number;
-  private wantedVersion = 0;
   /** A reply that was requested before the latest notification is outdated. */
   private notifications = 0;
   private readonly query: LeaderQuery;
@@ -42,7 +40,6 @@ export class CachedHealth {
   /** Resolves when the health is known for the map version; undefined when it is already. */
   verify(mapVersion: number): Promise<void> | undefined {
     if (mapVersion <= this.verifiedVersion) return undefined;
-    this.wantedVersion = mapVersion;
     return this.query.until(() => mapVersion <= this.verifiedVersion);
   }
 
@@ -59,10 +56,7 @@ export class CachedHealth {
 
   private async refresh(): Promise<void> {
     const { notifications } = this;
-    const health = await orEarlier(this.host.fetchHealth(), (): ContHealth => {
-      // the leader runs an earlier release: its notifications are all there is
-      return { isUnclean: this.isUnclean, healthyVersion: 0, mapVersion: this.wantedVersion };
-    });
+    const health = await this.host.fetchHealth();
     if (notifications !== this.notifications) return;
     if (health.mapVersion > this.verifiedVersion) this.host.mapAdvanced();
     this.isUnclean = health.isUnclean;

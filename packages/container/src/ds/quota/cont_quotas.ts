@@ -1,5 +1,4 @@
 import { ContProp, isDaosError, type Uuid } from '@daos/common';
-import { FeatureLevel, needsLevel } from '@daos/common/internal';
 import { Upkeep, getLogger, telemetry } from '@daos/gurt';
 import type { PoolContainer } from '@daos/pool/rpc';
 import type { RdbTx } from '@daos/rdb';
@@ -45,7 +44,7 @@ export class ContQuotas {
     return running;
   }
 
-  /** Also tells the targets of the quota. DER_NOTSUPPORTED when a rank runs an earlier release. */
+  /** Also tells the targets of the quota. */
   async query(quota: ContQuota, effort: number): Promise<ContUsage> {
     const [report = NO_USAGE] = await this.collect([quota], effort);
     return { ...usageOf(quota, report), isComplete: report.isExact };
@@ -92,8 +91,7 @@ export class ContQuotas {
     const targets = new Map(this.service.ranks().map((rank): [number, number[]] => [rank, []]));
     for (const { rank, index } of pool.map.targetsInService()) targets.get(rank)?.push(index);
     const containers = quotas.map((quota) => ({ usedBytes: 0, retainedBytes: 0, ...this.published.get(quota.uuid), ...quota }));
-    const asking = host.usage(targets, { pool: pool.uuid, effort, wantsReclaim, containers });
-    const all = await needsLevel(FeatureLevel.QUOTAS, `count the use of containers in pool ${pool.uuid}`, asking);
+    const all = await host.usage(targets, { pool: pool.uuid, effort, wantsReclaim, containers });
     for (const [at, quota] of containers.entries()) this.publish(quota, all[at] ?? NO_USAGE);
     return all;
   }

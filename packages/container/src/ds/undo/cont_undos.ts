@@ -55,14 +55,13 @@ export class ContUndos {
     this.failures.clear();
   }
 
-  /** Step 1, and a short wait. Idempotent. DER_BUSY, DER_NO_PERM; DER_UNREG, with nothing changed, while an engine is older than 0.7.0. */
+  /** Step 1, and a short wait. Idempotent. DER_BUSY, DER_NO_PERM. */
   async abort(ref: HandleRef, request: AbortRequest): Promise<UndoStatus> {
     const { service } = this;
-    const { pool, host } = service;
+    const { pool } = service;
     const { container } = ref;
     let rewrite = await pool.read((tx) => this.find(tx, ref, request));
     if (rewrite && !isAborted(rewrite)) {
-      await host.checkCanDiscard(service.ranks());
       rewrite = await service.rewriteGate.change(container, () => pool.change((tx) => this.disown(tx, ref, request)));
     }
     const stable = rewrite?.stable ?? 0n;
