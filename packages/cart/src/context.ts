@@ -339,7 +339,7 @@ export class CartContext implements RpcCaller {
 
   /**
    * For an engine that runs without its services: RPCs without a handler fail with DER_UNREACH and this reason, so that callers wait as
-   * for a stopped engine. They would take DER_UNREG for the sign of an older release.
+   * for a stopped engine. They would take DER_UNREG for the sign of a release that is too old.
    */
   declineUnregistered(reason: string): void {
     this.serverSide.declineReason = reason;

@@ -12,7 +12,6 @@ const ORDER = defineRpc({ name: 'ORDER', ...MODULE, index: 1, callers: 'servers'
 const OTHER = defineRpc({ name: 'OTHER', ...MODULE, index: 2, callers: 'anyone', ...messages });
 const RELAY = defineRelay({ name: 'RELAY', ...MODULE, index: 3, callers: 'anyone' }, [WHO, ORDER]);
 /** Of a release without the relay. */
-const OLD_RANK = 2;
 
 let contexts: CartContext[];
 let client: CartContext;
@@ -22,13 +21,13 @@ let served: number;
 beforeEach(async () => {
   [contexts, client, sent, served] = [[], cartClient(), [], 0];
   const members = [];
-  for (const rank of [0, 1, OLD_RANK]) {
+  for (const rank of [0, 1, 2]) {
     const port = await findFreePorts(targetTag(TARGETS));
     members.push({ rank, uri: `ofi+tcp://127.0.0.1:${port}` });
     for (let tag = targetTag(0); tag < targetTag(TARGETS); tag++) {
       const context = await cartListen({ host: '127.0.0.1', port: port + tag, tag, rank, hlc: new Hlc() });
       contexts.push(context);
-      if (rank !== OLD_RANK) context.handleRelay(RELAY, TARGETS);
+      context.handleRelay(RELAY, TARGETS);
       for (const rpc of [WHO, ORDER, OTHER]) {
         context.handle(rpc, ({ input, srcRank }) => {
           served++;
@@ -75,12 +74,6 @@ it('sends one request per engine, and gives each call its own reply or error', a
 it('sends a few calls directly', async () => {
   await callAll(callerOf(client), [0]);
   expect(sent).toEqual(Array(3).fill('WHO 0'));
-});
-
-it('calls the targets of an older engine directly, and remembers that', async () => {
-  const caller = callerOf(client);
-  for (let i = 0; i < 2; i++) expect(await callAll(caller, [0, 1, OLD_RANK])).toContain('client>2:4');
-  expect([sent.filter((one) => one.endsWith('2')), served]).toEqual([['RELAY 2', ...Array<string>(6).fill('WHO 2')], 18]);
 });
 
 it("shows handlers the sender's rank, and lends a client none", async () => {

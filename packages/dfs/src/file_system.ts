@@ -1,6 +1,6 @@
 import type { ArrayObject, Container, DaosObject, FileMetrics, NearIds, Transaction, Tx } from '@daos/client';
 import { DaosError, objectClassParse, objectIdClassId, objectIdEncode, type Epoch, type ObjectId } from '@daos/common';
-import { ClassTooWide, orEarlier } from '@daos/common/internal';
+import { ClassTooWide } from '@daos/common/internal';
 
 import { DfsError, errorOfCall } from './error.js';
 import { FolderCache } from './folder_cache.js';
@@ -192,11 +192,11 @@ export class FileSystem {
 }
 
 /**
- * The epochs at which an object was last punched, and first written since; 0 where that has not happened or was aggregated, and with servers
- * of the first release. A removal punches a file's object. An overwrite does too, but writes in the same commit.
+ * The epochs at which an object was last punched, and first written since; 0 where that has not happened or was aggregated.
+ * A removal punches a file's object. An overwrite does too, but writes in the same commit.
  */
 export async function objectLife(asking?: ReturnType<ArrayObject['life']>): Promise<{ born: Epoch; punched: Epoch; isPunched: boolean }> {
-  const { born = 0n, punched = 0n } = (asking && (await orEarlier(asking, () => undefined))) ?? {};
+  const { born = 0n, punched = 0n } = (await asking) ?? {};
   return { born, punched, isPunched: punched !== 0n && punched !== born };
 }
 

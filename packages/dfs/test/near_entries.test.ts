@@ -190,7 +190,7 @@ describe('files that are written under one name and moved away', () => {
 
   it('spread when the servers do not report their space', async () => {
     const pool = new Pool(2, 8);
-    pool.cont.pool.call = () => Promise.reject(new DaosError('UNREG'));
+    pool.cont.pool.call = () => Promise.reject(new DaosError('TIMEDOUT'));
     expect(nearOf(await pool.create(pool.client(), 100, SMALL))).toBeLessThan(30);
   });
 });

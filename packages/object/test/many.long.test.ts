@@ -106,11 +106,6 @@ describe('operations on many dkeys', () => {
     await system.settled();
     system.silent.add(obj.placesOf(0)[0]?.rank as number);
     expect(await find(obj, keys)).toEqual(keys);
-    system.silent.clear();
-    system.targets.onCall = (name) => {
-      if (name === 'OBJ_FETCH_MANY') throw new DaosError('UNREG');
-    };
-    expect(await find(obj, [...keys, 'missing'])).toEqual([...keys, undefined]);
   });
 
   it('send nothing when one argument is invalid, and nothing of a transaction that fails', async () => {

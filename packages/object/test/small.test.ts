@@ -1,4 +1,4 @@
-import { DaosError, IodType, ObjectType, objectClassByName, objectIdEncode, type Iod, type ObjectClass } from '@daos/common';
+import { type DaosError, IodType, ObjectType, objectClassByName, objectIdEncode, type Iod, type ObjectClass } from '@daos/common';
 
 import { FIRST_DKEY, encodeChunk, withBoundMark } from '../src/bound.js';
 import { livenessOf } from '../src/dc/hedge/liveness.js';
@@ -166,17 +166,6 @@ describe.each([
     } finally {
       await session.close();
     }
-  });
-
-  it('is fetched alone from older engines, which are asked once', async () => {
-    const holder = newHolder(holderClass);
-    await link(holder, arrayClass, 'near');
-    system.targets.onCall = (name) => {
-      calls.push(name);
-      if (name === LINKED) throw new DaosError('UNREG');
-    };
-    expect([await read(holder), calls]).toEqual([undefined, [LINKED, 'OBJ_FETCH']]);
-    expect([await read(holder), calls]).toEqual([undefined, ['OBJ_FETCH']]);
   });
 
   it('shares requests with others, to be read, dumped and punched', async () => {

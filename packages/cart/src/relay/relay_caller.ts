@@ -1,5 +1,4 @@
 import { DaosError } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 
 import { TIMEOUT_DEFAULT_MS } from '../limits.js';
 import type { CallOptions, CallResult, Endpoint, RpcCaller, RpcDef } from '../types.js';
@@ -7,7 +6,7 @@ import { PARTS_MAX, PART_BYTES_MAX, RELAYED_CALLS_MIN, type Outcome, type Relay 
 
 /** Idempotent calls are then sent directly, so that a hung target does not hold up the others of its engine. */
 const IDEMPOTENT_TIMEOUT_MS = 1000;
-/** After a failure, calls to that rank are sent directly for this long. An older engine may have been upgraded by then. */
+/** After a failure, calls to that rank are sent directly for this long. */
 const DIRECT_MS = 60_000;
 const NO_DATA = new Uint8Array(0);
 
@@ -45,8 +44,7 @@ export class RelayCaller implements RpcCaller {
       if (this.waiting.push(call) === 1) void Promise.resolve().then(() => this.flush());
     });
     if (outcome?.status === 0) return { output: rpc.reply.decode(outcome.body), data: NO_DATA };
-    const error = outcome && DaosError.fromStatus(outcome.status, Buffer.from(outcome.body).toString());
-    if (error && !isUnknownRpc(error)) throw error;
+    if (outcome) throw DaosError.fromStatus(outcome.status, Buffer.from(outcome.body).toString());
     return this.cart.call(to, rpc, input, { ...options, timeoutMs: Math.max(1, Math.ceil(startMs + timeoutMs - performance.now())) });
   }
 
@@ -66,8 +64,7 @@ export class RelayCaller implements RpcCaller {
       calls.forEach(({ resolve }, i) => resolve(outcomes?.[i]));
     } catch (error) {
       this.directUntilMs.set(to.rank, performance.now() + DIRECT_MS);
-      const mayRepeat = this.calls.areIdempotent || isUnknownRpc(error);
-      calls.forEach(({ resolve, reject }) => (mayRepeat ? resolve() : reject(error)));
+      calls.forEach(({ resolve, reject }) => (this.calls.areIdempotent ? resolve() : reject(error)));
     }
   }
 

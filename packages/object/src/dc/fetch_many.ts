@@ -1,5 +1,4 @@
 import { Cond, IodType, isDaosError, objectTypeIsKv, type Iod } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 
 import { checksummerOf } from '../checksum.js';
 import { BATCH_ITEMS_MAX, DkeyOutcome, OBJ_FETCH_MANY, ObjFlag, PAGE_BYTES_MAX, type ObjHead } from '../rpc.js';
@@ -48,7 +47,7 @@ export function dcObjFindMany(
 
 /**
  * Batches are the fast path. Whatever a batch does not deliver is fetched on its own, which also asks the leader about an undecided write,
- * finds an intact replica, reconstructs a lost cell, and works with older engines.
+ * finds an intact replica, and reconstructs a lost cell.
  */
 class ManyFetch {
   private readonly results: (ObjFetched[] | undefined)[];
@@ -125,7 +124,7 @@ class ManyFetch {
     try {
       outcomes = await this.ask(batch);
     } catch (error) {
-      if (!(error instanceof MemberLost) && !isUnknownRpc(error) && !isDaosError(error, 'CSUM', 'OVERFLOW', 'NONEXIST')) throw error;
+      if (!(error instanceof MemberLost) && !isDaosError(error, 'CSUM', 'OVERFLOW', 'NONEXIST')) throw error;
     }
     if (outcomes.length === 0) outcomes = indices.map(() => DkeyOutcome.SKIPPED);
     outcomes.forEach((outcome, i) => {

@@ -55,7 +55,7 @@ export class Headroom {
       this.measured = (await this.pool.call(POOL_QUERY_HEADROOM, {}, { timeoutMs: QUERY_TIMEOUT_MS })).body;
     } catch (error) {
       if (!isDaosError(error)) throw error;
-      // Placement by hash needs no measurement, so creates go on without the service, and with one of an earlier release.
+      // Placement by hash needs no measurement, so creates go on without the service.
       this.measured = undefined;
     }
     this.taken = [];

@@ -15,7 +15,7 @@ export interface ObjLife {
   readonly punched: Epoch;
 }
 
-/** As the group of a dkey knows it now. DER_UNREG from servers that cannot tell. */
+/** As the group of a dkey knows it now. */
 export async function dcObjLife(
   obj: DcObject,
   dkey: Uint8Array,

@@ -1,6 +1,5 @@
 import { targetTag } from '@daos/cart';
 import { DaosError } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 
 import type { ObjHead } from '../rpc.js';
 import { OBJ_REPAIR } from '../rpc/repair.js';
@@ -28,17 +27,12 @@ interface RepairOptions extends Pick<ObjOptions, 'signal' | 'timeoutMs'> {
 
 /**
  * Has the servers give each shard of an object the newest intact version of every value, also in snapshots. `timeoutMs` bounds each RPC.
- * DER_BUSY while the object is being rebuilt, DER_NOSYS from servers that cannot repair.
+ * DER_BUSY while the object is being rebuilt.
  */
 export async function dcObjRepair(obj: DcObject, options: RepairOptions = {}): Promise<ObjRepair> {
   obj.check(true);
   const groups: ObjRepair[] = [];
-  try {
-    for (let group = 0; group < obj.groupCount; group++) groups.push(await repairGroup(obj, group, options));
-  } catch (error) {
-    if (!isUnknownRpc(error)) throw error;
-    throw new DaosError('NOSYS', `a server of an earlier release cannot repair ${obj.subject}: upgrade all servers`, { cause: error });
-  }
+  for (let group = 0; group < obj.groupCount; group++) groups.push(await repairGroup(obj, group, options));
   const sum = (field: Exclude<keyof ObjRepair, 'ranks'>): number => groups.reduce((total, group) => total + group[field], 0);
   const ranks = [...new Set(groups.flatMap((group) => group.ranks))].sort((a, b) => a - b);
   return { repaired: sum('repaired'), unverified: sum('unverified'), lost: sum('lost'), ambiguous: sum('ambiguous'), ranks };

@@ -1,6 +1,6 @@
 import { targetTag, type CallResult, type Endpoint } from '@daos/cart';
 import { DaosError, isDaosError, type Epoch, type PoolMap } from '@daos/common';
-import { isInService, isUnknownRpc } from '@daos/common/internal';
+import { isInService } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_OUTCOME, Outcome, type ObjHead, type ObjOutcome } from '../rpc.js';
@@ -82,7 +82,7 @@ function hadReturned(map: PoolMap, writer: Endpoint, result: QueryResult): boole
 
 /** Nothing commits without the vote of a witness, and one that has the client's pool map refuses the attempts of older maps. */
 function ofWitness(result: QueryResult, mapVersion: number): Verdict {
-  if (result.status === 'rejected') return isUnknownRpc(result.reason) ? 'lost' : 'pending';
+  if (result.status === 'rejected') return 'pending';
   const reply = result.value.output;
   if (reply.outcome === Outcome.FORGOTTEN) return 'lost';
   return reply.outcome === Outcome.ABSENT && reply.mapVersion === mapVersion ? 'absent' : 'pending';
@@ -91,8 +91,7 @@ function ofWitness(result: QueryResult, mapVersion: number): Verdict {
 /** Any target that has left the pool may have been outvoted, and a shard that was opened later may be a replacement. */
 function ofFormerTarget(result: QueryResult, { dtiHlc }: ObjHead): Verdict {
   // its shard may have been deleted, or its device may be the reason why it has left
-  if (result.status === 'rejected')
-    return isUnknownRpc(result.reason) || isDaosError(result.reason, 'NONEXIST', 'NVME_IO') ? 'lost' : 'pending';
+  if (result.status === 'rejected') return isDaosError(result.reason, 'NONEXIST', 'NVME_IO') ? 'lost' : 'pending';
   const reply = result.value.output;
   if (reply.outcome === Outcome.UNDECIDED) return 'pending';
   return reply.outcome === Outcome.ABSENT && reply.openedAt < dtiHlc ? 'absent' : 'lost';

@@ -52,7 +52,7 @@ export const ObjFlag = {
   READ_ONLY: 1 << 30,
   /** Not in DAOS: in a fetch of many dkeys, one that fails gets a `DkeyOutcome` and does not fail the others. */
   DKEY_OUTCOMES: 1 << 30,
-  /** Not in DAOS: a listing of extents shows an empty array as one extent without records. Servers before 0.7.0 ignore it. */
+  /** Not in DAOS: a listing of extents shows an empty array as one extent without records. */
   EMPTY_ARRAY: 1 << 30,
 } as const;
 

@@ -85,10 +85,10 @@ describe('a large erasure-coded write', () => {
     expect([bytesOf('OBJ_DEPOSIT'), bytesOf('OBJ_CPD')]).toEqual([[], [8192]]);
   });
 
-  it.each(['UNREG', 'OVERLOAD_RETRY'] as const)('goes through the leader while a shard refuses deposits: %s', async (der) => {
+  it('goes through the leader while a shard refuses deposits', async () => {
     const [obj, first, second] = [system.open('EC_4P1G1', CELL), randomBytes(4 * CELL), randomBytes(4 * CELL)];
     onCall = (name, to) => {
-      if (name === 'OBJ_DEPOSIT' && to === 2) throw new DaosError(der);
+      if (name === 'OBJ_DEPOSIT' && to === 2) throw new DaosError('OVERLOAD_RETRY');
     };
     await write(obj, first);
     await write(obj, second, first.length);

@@ -1,6 +1,6 @@
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { DaosError, IodType, type Epoch, type Iod } from '@daos/common';
+import { IodType, type Epoch, type Iod } from '@daos/common';
 
 import { DcLease, DcTx, dcObjFetch, dcObjInsert, dcObjOpen, dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey } from '../../src/dc/index.js';
 import { dcObjUpdate, dcTxRely, dcTxRun, type DcObject } from '../../src/dc/index.js';
@@ -183,30 +183,5 @@ describe('a lease', () => {
     time.goOn();
     goOn();
     await changed;
-  });
-
-  it('is done without where its target is too old to know leases, which is asked once', async () => {
-    await begin();
-    system.targets.onCall = (name) => {
-      calls.push(name);
-      if (name === 'OBJ_LEASE') throw new DaosError('UNREG', 'too old');
-    };
-    expect(await acquire()).toBeUndefined();
-    lease = new DcLease(named, DKEY, [iodOf(3)], [Buffer.from('old')]);
-    expect(await acquire()).toBeUndefined();
-    expect(calls.filter((name) => name === 'OBJ_LEASE')).toHaveLength(1);
-    expect(await create()).toEqual(['OBJ_CPD', 'OBJ_TGT_CPD']);
-  });
-
-  it('is given up where the leader is too old', async () => {
-    await begin();
-    await acquire();
-    system.targets.onCall = () => {
-      throw new DaosError('NOSYS', 'the epoch of a modification must be chosen by its leader');
-    };
-    expect(await insert('new')).toBeUndefined();
-    system.targets.onCall = (name) => void calls.push(name);
-    expect(await acquire()).toBeUndefined();
-    expect(await create()).toEqual(['OBJ_CPD', 'OBJ_TGT_CPD']);
   });
 });

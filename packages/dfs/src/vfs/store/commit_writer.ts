@@ -30,13 +30,12 @@ export class CommitWriter {
   constructor(private readonly store: ContainerStore) {}
 
   async commit(commit: Commit): Promise<Committed> {
-    const keepsTimes = commit.isLeased || this.store.leases.isSupported;
     const generation = this.store.fs.container.generation?.id;
     try {
-      return await this.run(commit, keepsTimes, generation);
+      return await this.run(commit, true, generation);
     } catch (error) {
-      // During an upgrade, some engines may not yet know how to store a commit's epoch. At a quota, the record may not fit.
-      if (commit.isLeased || commit.keptTimes.length === 0 || !isDaosError(error, 'INVAL', 'QUOTA_LIMIT')) throw error;
+      // At a quota, the record may not fit.
+      if (commit.isLeased || commit.keptTimes.length === 0 || !isDaosError(error, 'QUOTA_LIMIT')) throw error;
       return this.run(commit, false, generation);
     }
   }

@@ -30,7 +30,7 @@ export async function dcObjInsert(
     try {
       return await callModifying(update, dkey);
     } catch (error) {
-      if (reliance.failed(error, isDaosError(error, 'EXIST', 'EP_RO', 'NOSYS'))) return undefined;
+      if (reliance.failed(error, isDaosError(error, 'EXIST', 'EP_RO'))) return undefined;
       throw error;
     }
   } finally {

@@ -1,5 +1,4 @@
 import { objectIdEquals, type Epoch, type Iod } from '@daos/common';
-import { FeatureLevel, featuresOf } from '@daos/common/internal';
 import { systemClock } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
 
@@ -80,14 +79,13 @@ export class DcLease implements Grantors {
     const { cont } = this.obj;
     const held = heldLeasesOf(cont);
     try {
-      const places = featuresOf(cont.pool).has(FeatureLevel.LEASES) ? this.places() : [];
+      const places = this.places();
       if (places.length === 0) return undefined;
       const { mapVersion } = this;
       held.add(this);
       const answers = await Promise.all(places.map((place) => this.call(place, holder, false)));
       return mapVersion === this.mapVersion ? commonTo(answers) : undefined;
-    } catch (error) {
-      featuresOf(cont.pool).noteFailure(FeatureLevel.LEASES, error);
+    } catch {
       // who does without the lease hears of it
       return undefined;
     }

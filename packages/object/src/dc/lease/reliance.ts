@@ -1,5 +1,4 @@
 import { isDaosError, type Epoch } from '@daos/common';
-import { FeatureLevel, featuresOf } from '@daos/common/internal';
 
 import type { DcLease } from './lease.js';
 
@@ -26,12 +25,10 @@ export class Reliance {
     for (const lease of this.leases) lease.release(isDecided);
   }
 
-  /** As `end`, after an error. True when the modification was refused for its leases: they were over, or its leader knows none. */
+  /** As `end`, after an error. True when the modification was refused for its leases: they were over. */
   failed(error: unknown, isDecided: boolean): boolean {
     this.end(isDecided);
-    const [first] = this.leases;
-    if (!first || !isDecided || !isDaosError(error, 'EP_RO', 'NOSYS')) return false;
-    if (isDaosError(error, 'NOSYS')) featuresOf(first.obj.cont.pool).noteMissing(FeatureLevel.LEASES);
+    if (this.leases.length === 0 || !isDecided || !isDaosError(error, 'EP_RO')) return false;
     for (const lease of this.leases) lease.forget();
     return true;
   }

@@ -1,5 +1,4 @@
 import { ObjectType, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
-import { FeatureLevel, isUnknownRpc, olderServerError } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_CHANGE_LIST, OBJ_OID_LIST } from '../../rpc.js';
@@ -38,18 +37,14 @@ export async function* dcObjListAll(cont: DcCont, options: ObjOptions = {}): Asy
  */
 export async function dcObjListChanges(cont: DcCont, since: Epoch, options: ObjOptions = {}): Promise<ChangedObject[]> {
   const objects = new Map<string, { oid: ObjectId; dkeys: Set<string> | undefined }>();
-  try {
-    for await (const { output, data } of listAllTargets(cont, { rpc: OBJ_CHANGE_LIST, epochLo: since, options })) {
-      const keys = Buffer.from(data);
-      let at = 0;
-      for (const { oid, dkeyBytes } of output.changes) {
-        const dkey = keys.toString('latin1', at, (at += dkeyBytes));
-        const { dkeys } = objects.get(objectIdToString(oid)) ?? { dkeys: new Set<string>() };
-        if (!isInternal(oid)) objects.set(objectIdToString(oid), { oid, dkeys: dkey === '' ? undefined : dkeys?.add(dkey) });
-      }
+  for await (const { output, data } of listAllTargets(cont, { rpc: OBJ_CHANGE_LIST, epochLo: since, options })) {
+    const keys = Buffer.from(data);
+    let at = 0;
+    for (const { oid, dkeyBytes } of output.changes) {
+      const dkey = keys.toString('latin1', at, (at += dkeyBytes));
+      const { dkeys } = objects.get(objectIdToString(oid)) ?? { dkeys: new Set<string>() };
+      if (!isInternal(oid)) objects.set(objectIdToString(oid), { oid, dkeys: dkey === '' ? undefined : dkeys?.add(dkey) });
     }
-  } catch (error) {
-    throw isUnknownRpc(error) ? olderServerError(FeatureLevel.CHANGE_LOG, 'list changes') : error;
   }
   return Array.from(objects.values(), ({ oid, dkeys }) => ({
     oid,

@@ -1,5 +1,4 @@
 import { isDaosError, objectIdToKey, type Epoch, type ObjectId, type Uuid } from '@daos/common';
-import { FeatureLevel, PoolFeatures } from '@daos/common/internal';
 import { assert, type Clock } from '@daos/gurt';
 
 import { FIRST_BOUND, NO_BOUND } from '../../bound.js';
@@ -104,6 +103,8 @@ export class ObjectLease {
  * this one calls `reach`. It does no I/O of its own.
  */
 export class LeaseSession {
+  /** @deprecated Every supported server has sessions. */
+  readonly isSupported: boolean = true;
   /** Counts the events that have cost leases without a recall. A commit that was planned before one must be planned again. */
   losses = 0;
   readonly space: SpaceGrants;
@@ -124,7 +125,6 @@ export class LeaseSession {
   constructor(
     private readonly clock: Clock,
     private readonly transport: SessionTransport,
-    private readonly features: PoolFeatures = new PoolFeatures({}, clock),
   ) {
     this.mapVersion = transport.mapVersion;
     this.handle = transport.handle;
@@ -146,15 +146,10 @@ export class LeaseSession {
     };
   }
 
-  /** False while the servers are known to be of a release without sessions. */
-  get isSupported(): boolean {
-    return this.features.has(FeatureLevel.LEASES);
-  }
-
   /** False while requests for leases are likely to fail. */
   get isHealthy(): boolean {
     if (this.clock.monotonicMs() < this.withheldUntilMs) return false;
-    return this.isSupported && ![...this.links.values()].some(({ isFailing }) => isFailing);
+    return ![...this.links.values()].some(({ isFailing }) => isFailing);
   }
 
   /** By which other clients can ask `hasEnded` about this one. */
@@ -223,7 +218,7 @@ export class LeaseSession {
 
   /** False when asking for the level is known to be futile for now. */
   mayGet(lease: ObjectLease, level: LeaseLevel): boolean {
-    return this.isSupported && (level <= lease.refusedLevel || this.clock.monotonicMs() >= lease.refusedUntilMs);
+    return level <= lease.refusedLevel || this.clock.monotonicMs() >= lease.refusedUntilMs;
   }
 
   /** Another client has modified the object again. A lease that was just recalled or refused would only be recalled once more. */
@@ -303,7 +298,7 @@ export class LeaseSession {
 
   private async request(requests: readonly LeaseRequest[], level: LeaseLevel, insists: boolean): Promise<(ObjectState | undefined)[]> {
     this.followMap();
-    if (!this.isSupported || this.isClosed) return requests.map(() => undefined);
+    if (this.isClosed) return requests.map(() => undefined);
     const { mapVersion } = this;
     for (const request of requests) request.lease.limits.push(request);
     for (let round = this.nextRound(requests); round.size > 0; round = this.nextRound(requests)) {
@@ -394,7 +389,6 @@ export class LeaseSession {
       const replies = this.links.get(target)?.isFailing
         ? []
         : await this.transport.acquire(target, { instance: link?.instance ?? 0n, level, objects }, insists).catch((error: unknown) => {
-            this.features.noteFailure(FeatureLevel.LEASES, error);
             if (isDaosError(error, 'BUSY')) this.withheldUntilMs = this.clock.monotonicMs() + WITHHELD_MS;
             return [];
           });
@@ -442,11 +436,11 @@ export class LeaseSession {
 
   /** What the holders have handed on, such as a kernel's page cache, must not outlive the leases of a target that cannot recall them. */
   private silent(link: SessionLink, error: unknown, isFirst: boolean): void {
-    if (this.features.noteFailure(FeatureLevel.LEASES, error) || isDaosError(error, 'EXCLUDED')) {
+    if (isDaosError(error, 'EXCLUDED')) {
       void link.close(false);
       this.links.delete(link.target);
+      this.departed.add(link.target);
     }
-    if (isDaosError(error, 'EXCLUDED')) this.departed.add(link.target);
     if (isFirst) this.lose([...this.leases.values()].filter(({ links }) => links.includes(link)));
   }
 

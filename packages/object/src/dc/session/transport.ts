@@ -1,6 +1,6 @@
 import { targetTag, type RpcCaller, type RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, objectIdClass, type Epoch, type ObjectId, type Uuid } from '@daos/common';
-import { featuresOf, isExcluded } from '@daos/common/internal';
+import { isExcluded } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 import { systemClock } from '@daos/gurt';
 import type { ShardPlace } from '@daos/placement';
@@ -33,7 +33,7 @@ const NO_OBJECT = { hi: 0n, lo: 0n };
 
 /** Opens a lease session on a container handle. It contacts a target when it first needs it. `akey`: the array whose end `acquire` reports. */
 export function dcSessionOpen(cont: DcCont, akey: Uint8Array): LeaseSession {
-  return new LeaseSession(systemClock, new CartTransport(cont, akey), featuresOf(cont.pool));
+  return new LeaseSession(systemClock, new CartTransport(cont, akey));
 }
 
 class CartTransport implements SessionTransport {

@@ -1,6 +1,5 @@
 import type { RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, type Iod } from '@daos/common';
-import { FeatureLevel, featuresOf } from '@daos/common/internal';
 import type { ShardPlace } from '@daos/placement';
 
 import { MemberRoute } from '../ec/members.js';
@@ -26,8 +25,6 @@ export interface Item {
 
 export interface ItemsCall<Req, Rep, T> {
   readonly rpc: RpcDef<Req, ObjItemsOut<Rep>>;
-  /** That of `rpc`; by default `BOUNDS`. */
-  readonly level?: FeatureLevel;
   readonly make: (head: ObjHead, items: ObjItem[], place: ShardPlace) => Req;
   /** It runs under the pool map by which `place` has served the item. */
   readonly decode: (obj: DcObject, reply: Rep, data: Uint8Array, place: ShardPlace) => T;
@@ -47,21 +44,19 @@ type Batch = [Placed, ...Placed[]];
 
 /**
  * Reads items of one container with one request per leader and 128 items. An item is undefined when the caller has to read it in the usual
- * way, which handles all that is unusual: full stripes, failures, a new pool map, and older engines.
+ * way, which handles all that is unusual: full stripes, failures and a new pool map.
  */
 export async function readItems<Req, Rep, T>(items: readonly Item[], call: ItemsCall<Req, Rep, T>): Promise<(T | undefined)[]> {
   const results: (T | undefined)[] = items.map(() => undefined);
   const pool = items[0]?.obj.cont.pool;
   const { tx } = call.options;
-  const { level = FeatureLevel.BOUNDS } = call;
-  if (!pool || (tx?.isReadOnly === false && !call.seen) || !featuresOf(pool).has(level)) return results;
+  if (!pool || (tx?.isReadOnly === false && !call.seen)) return results;
   const { version } = pool.map;
   const batches = batchesOf(items, tx ? 1 : SMALL_ITEMS_MAX);
   await forEachBounded(batches.length, async (i) => {
     try {
       await readBatch(batches[i] as Batch, version, call, results);
     } catch (error) {
-      if (featuresOf(pool).noteFailure(level, error)) return;
       if (!Retry.isDamaged(error) && !isDaosError(error, 'OVERFLOW', 'NONEXIST', 'RF', 'NO_PERM')) throw error;
     }
   });

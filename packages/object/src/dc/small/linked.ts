@@ -1,6 +1,5 @@
 import type { RpcDef } from '@daos/cart';
 import { IodType, ObjectType, objectIdClass, objectIdEquals, objectIdType, type Epoch, type Iod, type ObjectId } from '@daos/common';
-import { FeatureLevel } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 import type { ShardPlace } from '@daos/placement';
 
@@ -55,7 +54,7 @@ export interface SmallArray {
 
 export interface LinkedValues {
   readonly values: ObjFetched[];
-  /** The dkey is known to have no akey besides those that were fetched. Engines before 0.7.0 know that only of a single one. */
+  /** The dkey is known to have no akey besides those that were fetched. */
   readonly isOnlyAkey: boolean;
   /** Undefined when the caller has to ask the array itself. */
   readonly array: SmallArray | undefined;
@@ -132,7 +131,6 @@ function readLinked(wanted: readonly Item[], iods: readonly Iod[], link: Link, o
   const { idOffset, arrayAkey, contentBytesMax, findsOtherAkeys = false, grants } = link;
   return readItems<ObjLinkedIn, ObjLinked, Found>(wanted, {
     rpc: (grants ? OBJ_FETCH_LEASED : OBJ_FETCH_LINKED) as RpcDef<ObjLinkedIn, ObjItemsOut<ObjLinked>>,
-    level: grants ? FeatureLevel.UNDO : FeatureLevel.BOUNDS,
     make(head, items, place) {
       const instance = grants?.instanceAt(sessionTargetOf(place));
       return { head, items, iods: wireIods(iods, undefined), idOffset, arrayAkey, contentBytesMax, findsOtherAkeys, instance };

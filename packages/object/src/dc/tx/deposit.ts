@@ -1,6 +1,5 @@
 import { DATA_BYTES_MAX, targetTag } from '@daos/cart';
 import { Retry, isDaosError, type DaosError } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
 import { OBJ_DEPOSIT, type ObjHead } from '../../rpc.js';
@@ -29,7 +28,7 @@ export function isWorthDepositing(data: readonly Uint8Array[]): boolean {
 
 /**
  * Sends each target its values of a transaction, in parallel, so that the leader need not relay them. False if a target has not accepted
- * them, for any reason: it may be full, unreachable or of an older release. The transaction then carries its values, and the leader reports
+ * them, for any reason: it may be full or unreachable. The transaction then carries its values, and the leader reports
  * whatever is wrong.
  */
 export async function depositValues(
@@ -56,7 +55,7 @@ export async function depositValues(
       return true;
     } catch (error) {
       if (!isDaosError(error)) throw error;
-      if (Retry.isSilent(error) || isUnknownRpc(error) || isDaosError(error, 'OVERLOAD_RETRY')) refusingRanks.add(rank);
+      if (Retry.isSilent(error) || isDaosError(error, 'OVERLOAD_RETRY')) refusingRanks.add(rank);
       return false;
     } finally {
       unwatch?.();
