@@ -21,7 +21,7 @@ import { CtlSvcService } from '@daos/proto/ctl/control';
 import { StorageFormatReq } from '@daos/proto/ctl/storage';
 import { MgmtSvcService } from '@daos/proto/mgmt/mgmt';
 import { RaftTransportService } from '@daos/proto/raft/transport';
-import { FabricSecretReq, FabricSecretResp, JoinReq, JoinResp_State } from '@daos/proto/mgmt/svc';
+import { JoinReq, JoinResp_State } from '@daos/proto/mgmt/svc';
 import { SystemQueryReq, SystemQueryResp, type SystemMember } from '@daos/proto/mgmt/system';
 import { ClusterEventReq, ClusterEventResp } from '@daos/proto/shared/event';
 import type { NotifyReadyReq } from '@daos/proto/srv/srv';
@@ -48,13 +48,15 @@ import { EngineClient } from './harness/engine_client.js';
 import { planResources } from './harness/engine_resources.js';
 import { ExclusionWatch } from './harness/exclusion_watch.js';
 import { Harness } from './harness/harness.js';
-import type { EngineInstance, FabricSecret, InstanceHooks, JoinOutcome } from './harness/instance.js';
+import type { EngineInstance, InstanceHooks, JoinOutcome } from './harness/instance.js';
 import type { Superblock } from './harness/superblock.js';
 import { AddressWatch } from './host/address_watch.js';
 import { joinSystem } from './mgmt/join_system.js';
 import { PoolCreator } from './mgmt/pools/create.js';
 import { DestroyedPools } from './mgmt/pools/destroyed.js';
 import { StorageWatch, watched } from './harness/storage_watch.js';
+import { releaseGuardHost } from './release/guard_host.js';
+import { ReleaseGuard } from './release/release_guard.js';
 import { ServerLock } from './server_lock.js';
 import { Supervisor } from './supervisor.js';
 import { groupUpdateOf } from './system/group_updater.js';
@@ -70,10 +72,8 @@ import { EngineScraper } from './telemetry/engine_scraper.js';
 const ENGINE_SOCKET_RE = /^daos_engine.*\.sock$/;
 const GRPC_CLOSE_GRACE_MS = 2_000;
 const EVENT_TIMEOUT_MS = 60_000;
-const SECRET_TIMEOUT_MS = 10_000;
 const QUERY_TIMEOUT_MS = 10_000;
 
-const FABRIC_SECRET = unaryMethod('/mgmt.MgmtSvc/FabricSecret', FabricSecretReq, FabricSecretResp);
 const SYSTEM_QUERY = unaryMethod('/mgmt.MgmtSvc/SystemQuery', SystemQueryReq, SystemQueryResp);
 const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq, ClusterEventResp);
 
@@ -106,6 +106,7 @@ export class DaosServer {
   private readonly supervisor: Supervisor;
   private readonly storageWatch: StorageWatch;
   private readonly exclusionWatch: ExclusionWatch;
+  private readonly releaseGuard: ReleaseGuard;
   private readonly stopping = new AbortController();
   private port: ControlPort | undefined;
   private drpc: DrpcServer | undefined;
@@ -153,7 +154,10 @@ export class DaosServer {
         this.creator.cleanUpAll();
         this.destroyedPools.start();
       },
-      onJoined: () => this.destroyedPools.request(),
+      onJoined: () => {
+        this.destroyedPools.request();
+        this.releaseGuard.request();
+      },
     });
     this.supervisor = new Supervisor({
       log,
@@ -175,6 +179,7 @@ export class DaosServer {
       transport: this.transport,
       hosts,
     };
+    this.releaseGuard = new ReleaseGuard(releaseGuardHost(this.context, this.client, this.stopping.signal));
     this.creator = new PoolCreator(this.context);
     this.destroyedPools = new DestroyedPools(this.context);
   }
@@ -231,6 +236,7 @@ export class DaosServer {
     this.harness.start();
     this.storageWatch.start();
     this.exclusionWatch.start();
+    this.releaseGuard.start();
     logExpiry(() => serverCertificates(config.transport), log, this.stopping.signal);
   }
 
@@ -242,6 +248,7 @@ export class DaosServer {
     this.supervisor.stop();
     this.storageWatch.stop();
     void this.exclusionWatch.stop();
+    void this.releaseGuard.stop();
     this.ms.yieldToOthers('daos_server is shutting down');
     // Administrators first: nobody may change the system while it goes down. Engines may still ask (dRPC).
     const closed = this.port?.close(GRPC_CLOSE_GRACE_MS);
@@ -335,7 +342,6 @@ export class DaosServer {
         if (instance.index === 0) await this.ms.openDb(join(instance.storage.mount, 'control_raft'));
       },
       join: (instance, notify, superblock, signal, replace) => this.join(instance, notify, superblock, signal, replace),
-      fabricSecret: (instance, signal) => this.fabricSecret(instance, signal),
       provideGroup: async (instance) => {
         const state = this.ms.localDb?.state;
         if (state) await instance.requireStartingClient().groupUpdate(groupUpdateOf(state));
@@ -346,6 +352,7 @@ export class DaosServer {
           this.log.info(`all ${this.harness.instances.length} engines of this server have joined`);
         }
         this.ms.groupUpdater.request();
+        this.releaseGuard.engineReady();
         if (this.ms.leads) this.creator.cleanUpAll();
       },
       exited: (instance, exit) => {
@@ -387,6 +394,7 @@ export class DaosServer {
       hasPools: instance.storage.hasPools(),
       hostName: shortName(this.options.hostName ?? hostname()),
     });
+    await this.releaseGuard.check({ index: instance.index, incarnation: notify.incarnation, signal });
     if (this.ms.leads) return joinSystem(this.context, request, this.own.address);
     const response = await requestJoin(this.client, request, this.log, signal);
     return {
@@ -394,16 +402,7 @@ export class DaosServer {
       mapVersion: response.mapVersion,
       excluded: response.state === JoinResp_State.OUT,
       fabricSecret: response.fabricSecret,
-      isProofOptional: response.fabricProofOptional,
     };
-  }
-
-  private async fabricSecret(instance: EngineInstance, signal: AbortSignal): Promise<FabricSecret> {
-    const message = FabricSecretReq.fromPartial({ sys: versionedSystemName(this.config.systemName), uuid: instance.uuid ?? '' });
-    if (this.ms.leads) return this.ms.fabricSecret(message.uuid);
-    const limits = { timeoutMs: SECRET_TIMEOUT_MS, signal };
-    const { fabricSecret, fabricProofOptional } = await this.client.callMs('FabricSecretReq', FABRIC_SECRET, message, limits);
-    return { fabricSecret, isProofOptional: fabricProofOptional };
   }
 }
 

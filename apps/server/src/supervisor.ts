@@ -1,3 +1,4 @@
+import { OFFLINE_UPGRADE } from '@daos/common/internal';
 import { NotLeaderError, type ControlLog } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 import { ClusterEventReq, type RASEvent } from '@daos/proto/shared/event';
@@ -89,6 +90,11 @@ export class Supervisor {
       return;
     }
     const fields = { rank: exit.rank, incarnation: BigInt(exit.incarnation) };
+    if (exit.reason.includes(OFFLINE_UPGRADE)) {
+      // `started` has made the member Errored, and only a change of its state replaces the reason.
+      events.publish(rasEvent(RasId.ENGINE_STOPPED, RasType.STATE_CHANGE, RasSeverity.ERROR, exit.reason, fields));
+      return;
+    }
     const text = `DAOS engine ${instance.index} exited unexpectedly: ${exit.reason}`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, fields));
     if (autoRestart) this.considerRestart(instance, exit.rank, exit.wasReady || exit.willVerify === true);

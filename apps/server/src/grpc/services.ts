@@ -142,12 +142,12 @@ function systemHandlers(context: ServerContext): Handlers {
         mapVersion: outcome.mapVersion,
         daosVersion: 0,
         fabricSecret: Buffer.from(outcome.fabricSecret),
-        fabricProofOptional: outcome.isProofOptional,
+        fabricProofOptional: false,
       };
     },
     fabricSecret: async ({ uuid }: FabricSecretReq): Promise<FabricSecretResp> => {
-      const { fabricSecret, isProofOptional } = await ms.fabricSecret(uuid);
-      return { status: 0, fabricSecret: Buffer.from(fabricSecret), fabricProofOptional: isProofOptional };
+      const fabricSecret = ms.fabricSecret(uuid);
+      return { status: 0, fabricSecret: Buffer.from(fabricSecret), fabricProofOptional: false };
     },
     clusterEvent: async (request: ClusterEventReq, { peer }): Promise<ClusterEventResp> => {
       ms.requireLeader();

@@ -30,8 +30,8 @@ export class EngineClient {
   ) {}
 
   /** Again for a rank that it has: gives it another secret. */
-  async setRank({ rank, mapVersion, fabricSecret, isProofOptional }: JoinOutcome): Promise<void> {
-    const request = { rank, mapVersion, fabricSecret, fabricProofOptional: isProofOptional };
+  async setRank({ rank, mapVersion, fabricSecret }: JoinOutcome): Promise<void> {
+    const request = { rank, mapVersion, fabricSecret, fabricProofOptional: false };
     await this.call(MgmtMethod.SET_RANK, SetRankReq, request, DaosResp);
   }
 

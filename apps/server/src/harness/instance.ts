@@ -17,8 +17,6 @@ import { abortable, withTimeout } from './wait.js';
 /** So long may an engine take from its launch to its first word. */
 const NOTIFY_READY_TIMEOUT_MS = 120_000;
 const TAKE_OVER_TIMEOUT_MS = 10_000;
-/** After an upgrade, the leader is asked so often whether all engines can prove that they are some. */
-const SECRET_PAUSE_MS = 10_000;
 
 /** How LMDB ends a process that reads a corrupt page. */
 const CRASH_SIGNALS: readonly (string | null)[] = ['SIGSEGV', 'SIGBUS', 'SIGABRT'];
@@ -31,15 +29,6 @@ export interface JoinOutcome {
   readonly excluded: boolean;
   /** What engines of the system prove to each other that they have. */
   readonly fabricSecret: Uint8Array;
-  /** Some engines cannot prove it yet. */
-  readonly isProofOptional: boolean;
-}
-
-/** What `JoinOutcome` says of the secret. */
-export type FabricSecret = Pick<JoinOutcome, 'fabricSecret' | 'isProofOptional'>;
-
-function needsSecret({ fabricSecret, isProofOptional }: FabricSecret): boolean {
-  return isProofOptional || fabricSecret.length === 0;
 }
 
 /** Why an instance has no process any more. */
@@ -70,8 +59,6 @@ export interface InstanceHooks {
     signal: AbortSignal,
     replace: boolean,
   ): Promise<JoinOutcome>;
-  /** The secret as the leader tells it now. Throws when that is of an older version, too. */
-  fabricSecret(instance: EngineInstance, signal: AbortSignal): Promise<FabricSecret>;
   /** Between SET_RANK and SET_UP, so that the engine's modules find their peers. */
   provideGroup(instance: EngineInstance): Promise<void>;
   ready(instance: EngineInstance): void;
@@ -419,31 +406,12 @@ export class EngineInstance {
       await client.setRank(outcome);
       await this.options.hooks.provideGroup(this);
       await client.setUp();
-      if (needsSecret(outcome)) void this.learnSecret(client, outcome, signal);
     };
     try {
       await Promise.race([abortable(steps(), signal), died]);
     } finally {
       over.abort();
     }
-  }
-
-  /** Goes on until all engines of the system can prove that they are of it: some have an older version, or had a leader that has. */
-  private async learnSecret(client: EngineClient, joined: JoinOutcome, signal: AbortSignal): Promise<void> {
-    const { log, hooks } = this.options;
-    log.notice(`engine ${this.index} accepts unauthenticated engines until all servers of the system are upgraded to this version`);
-    for (let known: FabricSecret = joined; needsSecret(known);) {
-      await abortable(new Promise((resolve) => setTimeout(resolve, SECRET_PAUSE_MS).unref()), signal).catch(() => undefined);
-      if (signal.aborted || this.client !== client) return;
-      try {
-        const found = await hooks.fabricSecret(this, signal);
-        if (known.fabricSecret.length === 0 || !found.isProofOptional) await client.setRank({ ...joined, ...found });
-        known = found;
-      } catch (error) {
-        log.debug(`engine ${this.index} has not received the system's shared secret yet: ${String(error)}`);
-      }
-    }
-    log.notice(`engine ${this.index} now requires other engines to authenticate`);
   }
 
   private async exitReason(): Promise<string> {

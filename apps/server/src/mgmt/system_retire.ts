@@ -1,5 +1,4 @@
 import { pause } from '@daos/common';
-import { isUnknownRpc } from '@daos/common/internal';
 import { describeError } from '@daos/control';
 import { MgmtMethod } from '@daos/drpc';
 import { pollUntil } from '@daos/gurt';
@@ -105,7 +104,7 @@ async function askPools(
     context.ms.requireLeader();
     const { obstacle } = await forward(PoolRetireReq.fromPartial({ ...request, id: uuid }), call).catch((error: unknown) => {
       const name = label || uuid;
-      const remedy = isUnknownRpc(error) ? 'upgrade all servers first' : `retry when \`dmg pool query ${name}\` succeeds`;
+      const remedy = `retry when \`dmg pool query ${name}\` succeeds`;
       return { obstacle: `pool ${name} cannot tell whether it needs rank ${request.ranks.join(',')} (${describeError(error)}): ${remedy}` };
     });
     if (obstacle !== '') obstacles.push(obstacle);

@@ -20,6 +20,8 @@ export const RANK_ACTIONS: Readonly<Record<RankOperation, string>> = {
 
 const CALL_TIMEOUT_MS = 5 * 60_000;
 
+type Located = Pick<Member, 'rank' | 'address'>;
+
 export type LocalRankHandler = (operation: RankOperation, request: RanksReq) => Promise<RanksResp>;
 
 /** Runs an operation on ranks wherever they live: each host is asked once, with its ranks. */
@@ -31,8 +33,8 @@ export class HostCaller {
   ) {}
 
   /** Results of all members; a host that cannot be reached gives errored results with state Unresponsive. */
-  async onMembers(operation: RankOperation, members: readonly Member[], force: boolean, checkMode = false): Promise<RankResult[]> {
-    const byHost = new Map<string, Member[]>();
+  async onMembers(operation: RankOperation, members: readonly Located[], force: boolean, checkMode = false): Promise<RankResult[]> {
+    const byHost = new Map<string, Located[]>();
     for (const member of members) byHost.set(member.address, [...(byHost.get(member.address) ?? []), member]);
     const results = await Promise.all([...byHost].map(([address, ranks]) => this.onHost(operation, address, ranks, { force, checkMode })));
     const all = results.flat().sort((a, b) => a.rank - b.rank);
@@ -44,7 +46,7 @@ export class HostCaller {
   private async onHost(
     operation: RankOperation,
     address: string,
-    members: readonly Member[],
+    members: readonly Located[],
     flags: Omit<RanksReq, 'ranks'>,
   ): Promise<RankResult[]> {
     const request = RanksReq.fromPartial({
@@ -73,7 +75,7 @@ export class HostCaller {
   }
 }
 
-function withoutStorage({ rank, address }: Member): RankResult {
+function withoutStorage({ rank, address }: Located): RankResult {
   const msg =
     'its server finds no storage of this rank: mount it, or if it is lost, run dmg storage format --replace, which loses the data that no other rank has';
   return { rank, action: RANK_ACTIONS.StartRanks, errored: true, msg, state: 'errored', addr: address };

@@ -4,7 +4,7 @@ import type { JoinReq } from '@daos/proto/mgmt/svc';
 import { Deferred } from '../harness/deferred.js';
 import type { JoinOutcome } from '../harness/instance.js';
 import { ATTR_PROVIDERS, joinAddress, planJoin, providerOfUri, type JoinPlan } from './join.js';
-import { fabricSecretOf, noteStarted, unprovenRanks } from './fabric_secret.js';
+import { fabricSecretOf } from './fabric_secret.js';
 import { isLeftOutOfGroup } from './member.js';
 import type { SystemDb } from './system_db.js';
 import { SystemOp, type SystemChange, type SystemState } from './system_state.js';
@@ -75,10 +75,10 @@ export class JoinBatches {
     const db = this.options.db();
     const joins = batch.map((waiting) => this.decisionOf(waiting));
     // The first member settles the provider, and those behind it are held to that.
-    const results = await db.commitAll(joins.flatMap(({ decide, started }) => [decide, settleProviders, started]));
+    const results = await db.commitAll(joins.flatMap(({ decide }) => [decide, settleProviders]));
     for (const [index, { answer, request }] of batch.entries()) {
       const plan = joins[index]?.plan();
-      const result = results[3 * index];
+      const result = results[2 * index];
       if (result?.status === 'fulfilled' && plan) answer.resolve(this.outcome(db, request, plan));
       else answer.reject(result?.status === 'rejected' ? result.reason : undefined);
     }
@@ -93,8 +93,7 @@ export class JoinBatches {
       plan = planJoin(state, request, address, mayBeRankZero);
       return plan.change;
     };
-    const started = (state: SystemState): SystemChange | undefined => plan && noteStarted(state, plan.rank);
-    return { decide, started, plan: () => plan };
+    return { decide, plan: () => plan };
   }
 
   private outcome({ state }: SystemDb, request: JoinReq, { rank, isNew }: JoinPlan): Joined {
@@ -107,7 +106,6 @@ export class JoinBatches {
       excluded: member === undefined || isLeftOutOfGroup(member),
       faultDomain: request.srvFaultDomain,
       fabricSecret: fabricSecretOf(state),
-      isProofOptional: unprovenRanks(state).length > 0,
     };
   }
 }

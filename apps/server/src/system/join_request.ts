@@ -8,7 +8,7 @@ import {
   type ControlLog,
 } from '@daos/control';
 import { RateLimit, errorMessage } from '@daos/gurt';
-import { unaryMethod } from '@daos/proto';
+import { unaryMethod, type UnaryMethod } from '@daos/proto';
 import { JoinReq, JoinResp } from '@daos/proto/mgmt/svc';
 
 /** An engine waits for its system as long as its server runs: the other servers may start at any time. */
@@ -21,13 +21,24 @@ const JOIN = unaryMethod('/mgmt.MgmtSvc/Join', JoinReq, JoinResp);
 
 /** Asks the management service to admit an engine, until it decides or `signal` aborts. The log says what the engine waits for. */
 export function requestJoin(client: ControlClient, request: JoinReq, log: ControlLog, signal: AbortSignal): Promise<JoinResp> {
+  return callPatiently(client, { name: 'JoinReq', method: JOIN, request }, `engine ${request.idx}`, log, signal);
+}
+
+/** A request that `engine` needs in order to join. */
+export function callPatiently<Req extends object, Resp>(
+  client: ControlClient,
+  { name, method, request }: { readonly name: string; readonly method: UnaryMethod<Req, Resp>; readonly request: Req },
+  engine: string,
+  log: ControlLog,
+  signal: AbortSignal,
+): Promise<Resp> {
   const notices = new RateLimit(NOTICE_INTERVAL_MS);
   const canRetry = (error: unknown): boolean => {
     if (!mayPass(error)) return false;
-    notices.run('join', () => log.notice(`engine ${request.idx} is waiting to join the system: ${errorMessage(error)}`));
+    notices.run('join', () => log.notice(`${engine} is waiting to join the system: ${errorMessage(error)}`));
     return true;
   };
-  return client.callMs('JoinReq', JOIN, request, { timeoutMs: JOIN_TIMEOUT_MS, tryTimeoutMs: TRY_TIMEOUT_MS, canRetry, signal });
+  return client.callMs(name, method, request, { timeoutMs: JOIN_TIMEOUT_MS, tryTimeoutMs: TRY_TIMEOUT_MS, canRetry, signal });
 }
 
 /** Without certificates, the replicas refuse a server until its name resolves to its current address. */

@@ -7,11 +7,11 @@ import { JoinResp_State, type JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 
 import { faultDatabaseRolledBack } from '../faults.js';
-import type { FabricSecret, JoinOutcome } from '../harness/instance.js';
+import type { JoinOutcome } from '../harness/instance.js';
 import { ReplicaHost } from '../replica/replica_host.js';
 import type { SystemReplica } from '../replica/system_replica.js';
 import { VoterKeeper } from '../replica/voters.js';
-import { fabricSecretOf, makeFabricSecret, noteProven, unprovenRanks } from './fabric_secret.js';
+import { fabricSecretOf, makeFabricSecret } from './fabric_secret.js';
 import { GroupUpdater, type GroupSender } from './group_updater.js';
 import { JoinBatches, type Joined } from './join_batches.js';
 import { isAvailable } from './member.js';
@@ -308,18 +308,11 @@ export class ManagementService {
     return this.joins.join(request, peer);
   }
 
-  /** What a server gives to its engine, which is known by its storage. It counts as one that can prove itself from now on. */
-  async fabricSecret(uuid: string): Promise<FabricSecret> {
-    const db = this.requireLeader();
-    const member = db.state.memberByUuid(uuid);
-    if (!member) throw new DaosError('NONEXIST', `no engine with storage ${uuid} has joined`);
-    const wasUnproven = unprovenRanks(db.state).includes(member.rank);
-    await db.commit((state) => noteProven(state, member.rank));
-    const unproven = unprovenRanks(db.state);
-    if (wasUnproven && unproven.length > 0) {
-      this.options.log.notice(`engine authentication is not enforced until ranks ${unproven.join(',')} support it: upgrade their servers`);
-    }
-    return { fabricSecret: fabricSecretOf(db.state), isProofOptional: unproven.length > 0 };
+  /** For a server of 0.7.0 whose engine, known by its storage, still accepts unauthenticated ones. */
+  fabricSecret(uuid: string): Uint8Array {
+    const { state } = this.requireLeader();
+    if (!state.memberByUuid(uuid)) throw new DaosError('NONEXIST', `no engine with storage ${uuid} has joined`);
+    return fabricSecretOf(state);
   }
 
   async close(): Promise<void> {

@@ -45,7 +45,6 @@ async function startInstance(hooks: Partial<InstanceHooks>, change: Partial<Engi
         formatRequired: nothing,
         storageReady: () => Promise.resolve(),
         join: () => Promise.reject(new Error('nobody joins here')),
-        fabricSecret: () => Promise.reject(new Error('nobody leads here')),
         provideGroup: () => Promise.resolve(),
         ready: nothing,
         exited: nothing,
