@@ -1,7 +1,9 @@
+import { execFile } from 'node:child_process';
 import { mkdtemp, readFile, readdir, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
+import { promisify } from 'node:util';
 
 import { daosInit, type Container } from '@daos/client';
 import type { ObjectId } from '@daos/common';
@@ -12,17 +14,19 @@ import { LocalSystem } from '@daos/local-app';
 import { WORKSPACE, runCommand } from '../src/index.js';
 import { oldCheckout } from '../src/old_checkout.js';
 
-/** The oldest build whose systems have to go on with this one. */
-const OLD_COMMIT = '9f29beb';
-/** The last build without leases. */
-const RECENT_COMMIT = '01ccceaa';
+const PREVIOUS_COMMIT = 'f63dc609';
+/** 0.6.0, the last release that is refused. */
+const REFUSED_COMMIT = 'e07bf27b';
+/** The first and the last build of 0.1.0, and 0.2.0. */
+const OLDEST_COMMITS = ['9f29beb', '01ccceaa', '0a20264a'];
+const REMEDY = /runs a version before 0\.7\.0, and engines of 0\.8\.0 mix only with those of 0\.7\.0: stop all servers, upgrade them/;
 const MINUTE_MS = 60_000;
 /** A client that has waited so long connects anew. */
 const PATIENCE_MS = 10_000;
 /** Between two writes of a client. At full speed, the writers take the CPU time that servers need to start. */
 const PAUSE_MS = 25;
 
-/** A built checkout of the old commit. Without one it is built from the history, once. */
+/** A built checkout of the previous release. Without one it is built from the history, once. */
 const { DAOS_OLD_CHECKOUT: chosen } = process.env;
 
 async function withContainer<T>(agentDir: string, use: (cont: Container) => Promise<T>): Promise<T> {
@@ -51,7 +55,6 @@ class Writers {
   static async start(agentDir: string, timeoutMs = PATIENCE_MS): Promise<Writers> {
     const args = ['container', 'create', 'tank', 'kept', '--properties=rd_fac:1,rd_lvl:rank'];
     expect(await runCommand('daos', 'daos', args, { env: { DAOS_AGENT_DRPC_DIR: agentDir } })).toMatchObject({ code: 0 });
-    // old engines know no stores with names
     const make = (cont: Container) => Promise.all([0, 1, 2, 3].map(async () => (await cont.kvCreate()).oid));
     const writers = new Writers(agentDir, await withContainer(agentDir, make), timeoutMs);
     await writers.progress();
@@ -110,113 +113,178 @@ class MixedSystem extends LocalSystem {
     return [process.execPath, join(this.checkouts[Math.max(server, 0)] ?? '', 'apps', app, 'bin', `${name}.mjs`), ...args];
   }
 
+  /** The client of this release would refuse old servers. */
+  protected override async createDefaultContainer(): Promise<void> {}
+
   async change(server: number, checkout: string): Promise<void> {
     expect(await this.stopServer(server)).toBe(true);
     this.checkouts[server] = checkout;
     this.startServer(server);
   }
 
-  /** How many engines have those prove who they are that call them. */
-  async provingEngines(): Promise<number> {
-    const logs = this.checkouts.map((_, server) =>
-      join(this.folder.logDir, server === 0 ? 'daos_server.log' : `daos_server.${server}.log`),
-    );
-    const texts = await Promise.all(logs.map((path) => readFile(path, 'utf8')));
-    return texts.filter(
-      (text) => text.trimEnd().lastIndexOf('requires other engines to authenticate') > text.lastIndexOf('accepts unauthenticated engines'),
-    ).length;
+  async dmg(...args: string[]): Promise<string> {
+    const { stdout, stderr } = await runCommand('dmg', 'dmg', ['-o', this.controlConfig, ...args]);
+    return stdout + stderr;
+  }
+
+  serverLog(server: number): Promise<string> {
+    return readFile(this.folder.serverLog(server), 'utf8');
+  }
+
+  async untilHealthy(): Promise<void> {
+    await until(async () => /\[0-2\]\s+Joined/.test(await this.dmg('system', 'query')), 1000);
+    await until(async () => /disabled=0,(?![\s\S]*Problem)[\s\S]*redundancy: normal/.test(await this.dmg('pool', 'query', 'tank')), 1000);
+  }
+
+  /** Runs `body` with `cont`, in a client of that checkout. Returns what it prints. */
+  async runClient(checkout: string, body: string): Promise<string> {
+    const program = `import { daosInit } from '${checkout}/packages/client/dist/src/index.js';
+      const pool = await (await daosInit()).poolConnect('tank');
+      ${body};
+      process.exit();`;
+    const env = { ...process.env, NODE_OPTIONS: '', DAOS_AGENT_DRPC_DIR: this.agentDir };
+    return (await promisify(execFile)(process.execPath, ['--input-type=module', '-e', program], { env })).stdout.trim();
   }
 }
 
-describe(`a system of three servers of commit ${RECENT_COMMIT}`, () => {
-  let folder: string;
-  let system: MixedSystem;
+let folder: string;
+let system: MixedSystem | undefined;
 
-  beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'daos-upgrade-'));
-    system = new MixedSystem(join(folder, 'system'), await oldCheckout(RECENT_COMMIT, { isBundled: true }), 3);
-    await system.start();
-  }, 15 * MINUTE_MS);
-  afterAll(async () => {
-    await system.stop();
-    await rm(folder, { recursive: true, force: true });
-  });
-
-  const dmg = async (...args: string[]) => (await runCommand('dmg', 'dmg', ['-o', system.controlConfig, ...args])).stdout;
-
-  it(
-    'is upgraded and then restarted, one server after the other, without a property and without an error',
-    async () => {
-      await dmg('pool', 'destroy', '--force', '--recursive', 'tank');
-      await dmg('pool', 'create', '--size=1GB', 'tank');
-      const writers = await Writers.start(system.agentDir, MINUTE_MS);
-      for (const server of [2, 0, 1, 0]) {
-        await system.change(server, WORKSPACE);
-        await until(async () => /\[0-2\]\s+Joined/.test(await dmg('system', 'query')), 1000);
-        await until(async () => /disabled=0,(?![\s\S]*Problem)[\s\S]*redundancy: normal/.test(await dmg('pool', 'query', 'tank')), 1000);
-        await writers.progress();
-      }
-      await writers.finish();
-      expect(writers.errors).toEqual([]);
-      expect(await dmg('pool', 'query', 'tank')).toMatch(/Pool upgrade needed.*\n- Feature level 3 adds/);
-      expect(await dmg('pool', 'upgrade', 'tank')).toContain('succeeded');
-      expect(await dmg('-j', 'pool', 'query', 'tank')).toContain(`"feature_level": ${FEATURE_LEVEL},`);
-      const logs = (await readdir(system.folder.logDir)).map((name) => readFile(join(system.folder.logDir, name), 'utf8'));
-      // The last restart, among new servers, has left the pool instead of holding up its writes.
-      expect((await Promise.all(logs)).join()).toMatch(/has left the pool for a planned stop/);
-    },
-    10 * MINUTE_MS,
-  );
+beforeEach(async () => {
+  folder = await mkdtemp(join(tmpdir(), 'daos-upgrade-'));
+});
+afterEach(async () => {
+  await system?.stop();
+  await rm(folder, { recursive: true, force: true });
 });
 
-describe(`a system of three servers of commit ${OLD_COMMIT}`, () => {
-  let folder: string;
-  let old: string;
-  let system: MixedSystem;
+async function startSystem(checkout: string): Promise<MixedSystem> {
+  system = new MixedSystem(join(folder, 'system'), checkout, 3);
+  await system.start();
+  return system;
+}
 
-  beforeAll(async () => {
-    folder = await mkdtemp(join(tmpdir(), 'daos-upgrade-'));
-    old = chosen ?? (await oldCheckout(OLD_COMMIT, { isBundled: false }));
-  }, 15 * MINUTE_MS);
-  afterAll(() => rm(folder, { recursive: true, force: true }));
-  beforeEach(async () => {
-    system = new MixedSystem(await mkdtemp(join(folder, 'system-')), old, 3);
-    await system.start();
-  }, 5 * MINUTE_MS);
-  afterEach(() => system.stop());
+/** With a replica of the pool's service on each server, so that one that stops leaves the pool. */
+async function startReplicated(checkout: string): Promise<MixedSystem> {
+  const mixed = await startSystem(checkout);
+  await mixed.dmg('pool', 'destroy', '--force', '--recursive', 'tank');
+  await mixed.dmg('pool', 'create', '--size=1GB', 'tank');
+  return mixed;
+}
 
-  it(
-    'is upgraded one server after the other while clients write, and back, and nothing is lost',
-    async () => {
-      const writers = await Writers.start(system.agentDir);
-      for (const [server, checkout] of [
-        [2, WORKSPACE],
-        [2, old],
-        [0, WORKSPACE],
-        [2, WORKSPACE],
-        [1, WORKSPACE],
-      ] as const) {
-        await system.change(server, checkout);
-        await writers.progress();
-      }
-      await until(async () => (await system.provingEngines()) >= 3, 500);
+const STORE = `await pool.contCreate({ label: 'stored', props: { rd_fac: '1', rd_lvl: '1' } });
+  const kv = await (await pool.contOpen('stored', { mode: 'rw' })).kvCreate();
+  for (let i = 0; i < 100; i++) await kv.put('key' + i, Buffer.from('value' + i));
+  console.log(\`{ hi: \${kv.oid.hi}n, lo: \${kv.oid.lo}n }\`)`;
+const countIntact = (oid: string): string => `const kv = (await pool.contOpen('stored')).kvOpen(${oid});
+  let intact = 0;
+  for (let i = 0; i < 100; i++) intact += Buffer.from(await kv.get('key' + i)).toString() === 'value' + i;
+  console.log(String(intact))`;
+
+/** The remedy: all servers stop, and start with this release. The data is then there, for old and new clients. */
+async function upgradeOffline(mixed: MixedSystem, old: string, oid: string): Promise<void> {
+  await mixed.stop();
+  mixed.checkouts.fill(WORKSPACE);
+  await mixed.start();
+  for (const checkout of [old, WORKSPACE]) expect(await mixed.runClient(checkout, countIntact(oid))).toBe('100');
+  const writers = await Writers.start(mixed.agentDir);
+  expect(await mixed.dmg('pool', 'query', 'tank')).toContain('Pool upgrade needed');
+  await mixed.untilHealthy();
+  expect(await mixed.dmg('pool', 'upgrade', 'tank')).toContain('succeeded');
+  expect(await mixed.dmg('-j', 'pool', 'query', 'tank')).toContain(`"feature_level": ${FEATURE_LEVEL},`);
+  await writers.progress();
+  await writers.finish();
+  expect(await mixed.runClient(WORKSPACE, countIntact(oid))).toBe('100');
+}
+
+it(
+  'the previous release is upgraded and downgraded one server after the other, while clients write without an error',
+  async () => {
+    const previous = chosen ?? (await oldCheckout(PREVIOUS_COMMIT, { isBundled: true }));
+    const mixed = await startReplicated(previous);
+    const writers = await Writers.start(mixed.agentDir, MINUTE_MS);
+    for (const [server, checkout] of [
+      [2, WORKSPACE],
+      [0, WORKSPACE],
+      [2, previous],
+      [1, WORKSPACE],
+      [2, WORKSPACE],
+    ] as const) {
+      await mixed.change(server, checkout);
+      await mixed.untilHealthy();
       await writers.progress();
-      await writers.finish();
-    },
-    10 * MINUTE_MS,
-  );
+    }
+    await writers.finish();
+    expect(writers.errors).toEqual([]);
+    const logs = (await readdir(mixed.folder.logDir)).map((name) => readFile(join(mixed.folder.logDir, name), 'utf8'));
+    const text = (await Promise.all(logs)).join();
+    expect([/has left the pool for a planned stop/.test(text), REMEDY.test(text)]).toEqual([true, false]);
+  },
+  25 * MINUTE_MS,
+);
 
-  it(
-    'goes on with the programs of today, all started at once; its pools take the newest layout',
-    async () => {
-      const writers = await Writers.start(system.agentDir);
-      await system.stop();
-      system.checkouts.fill(WORKSPACE);
-      await system.start();
-      await writers.progress();
-      expect(await runCommand('dmg', 'dmg', ['-o', system.controlConfig, 'pool', 'upgrade', 'tank'])).toMatchObject({ code: 0 });
-      await writers.finish();
-    },
-    10 * MINUTE_MS,
-  );
-});
+it(
+  'a system of 0.6.0 refuses new clients and a new server, and is upgraded offline',
+  async () => {
+    const old = await oldCheckout(REFUSED_COMMIT, { isBundled: true });
+    const mixed = await startReplicated(old);
+    const oid = await mixed.runClient(old, STORE);
+    await expect(mixed.runClient(WORKSPACE, '')).rejects.toThrow(/DER_NOTSUPPORTED.*needs servers of version 0\.7\.0 or later/);
+
+    const joins = async (): Promise<number> => (await mixed.serverLog(2)).split('is ready: rank').length;
+    const before = await joins();
+    await mixed.change(2, WORKSPACE);
+    await until(async () => REMEDY.test(await mixed.serverLog(2)), 500);
+    expect(await mixed.dmg('system', 'start', '--ranks=0-2')).toMatch(REMEDY);
+    expect([await joins(), await mixed.runClient(old, countIntact(oid))]).toEqual([before, '100']);
+    await upgradeOffline(mixed, old, oid);
+  },
+  25 * MINUTE_MS,
+);
+
+it(
+  'an engine of 0.6.0 that joins this release is stopped, and is not reintegrated',
+  async () => {
+    const old = await oldCheckout(REFUSED_COMMIT, { isBundled: true });
+    const mixed = await startReplicated(WORKSPACE);
+    const writers = await Writers.start(mixed.agentDir, MINUTE_MS);
+    await mixed.change(2, old);
+    await until(async () => REMEDY.test(await mixed.dmg('system', 'query', '--verbose')), 500);
+    await writers.progress();
+    expect(await mixed.dmg('pool', 'query', 'tank')).toContain('disabled=1,');
+    await mixed.change(2, WORKSPACE);
+    await mixed.untilHealthy();
+    await writers.finish();
+    expect(writers.errors).toEqual([]);
+  },
+  25 * MINUTE_MS,
+);
+
+it(
+  'a server that an offline upgrade has missed is stopped, and returns once it is upgraded',
+  async () => {
+    const old = await oldCheckout(REFUSED_COMMIT, { isBundled: true });
+    const mixed = await startReplicated(old);
+    const oid = await mixed.runClient(old, STORE);
+    await Promise.all([0, 1, 2].map((server) => mixed.stopServer(server)));
+    mixed.checkouts.fill(WORKSPACE, 0, 2);
+    for (const server of [0, 1]) mixed.startServer(server);
+    await until(async () => /\[\d[-,]\d\]\s+Joined/.test(await mixed.dmg('system', 'query')), 200);
+    mixed.startServer(2);
+    await until(async () => REMEDY.test(await mixed.dmg('system', 'query', '--verbose')), 500);
+    await mixed.change(2, WORKSPACE);
+    await mixed.untilHealthy();
+    expect(await mixed.runClient(WORKSPACE, countIntact(oid))).toBe('100');
+  },
+  25 * MINUTE_MS,
+);
+
+it.each(OLDEST_COMMITS)(
+  'a system of commit %s is upgraded offline',
+  async (commit) => {
+    const old = await oldCheckout(commit, { isBundled: commit !== OLDEST_COMMITS[0] });
+    const mixed = await startSystem(old);
+    await upgradeOffline(mixed, old, await mixed.runClient(old, STORE));
+  },
+  25 * MINUTE_MS,
+);

@@ -355,7 +355,11 @@ export class LocalSystem {
     }
     this.options.onStep?.(`opening pool ${POOL_LABEL}`);
     await this.disks?.preparePool();
-    await ensureContainer(this.agentDir, POOL_LABEL, CONTAINER_LABEL);
+    await this.createDefaultContainer();
+  }
+
+  protected createDefaultContainer(): Promise<void> {
+    return ensureContainer(this.agentDir, POOL_LABEL, CONTAINER_LABEL);
   }
 
   /** A service has to start with its usual options, also after the pool was grown or the disk has filled. */
