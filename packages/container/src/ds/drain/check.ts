@@ -1,5 +1,6 @@
 import { TAG_SYSTEM } from '@daos/cart';
 import { ComponentStatus, DaosError, MapOp, isDaosError, poolMapUpdate, type PoolMap, type Uuid } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import { POOL_SYSTEM, dsPoolSvcHealth, dsPoolSvcListContainers, svcCall, type PoolSvcTarget } from '@daos/pool/ds';
@@ -46,7 +47,7 @@ export async function dsContCheckDrain(xs: Xstream, pool: PoolSvcTarget, { rank,
   const shrunk = shrinkages({ map, leaving: new Set(ids), silentRanks });
   if (shrunk.length === 0) return;
   const [containers, health] = await Promise.all([dsPoolSvcListContainers(xs, pool), dsPoolSvcHealth(xs, pool)]);
-  const factors = new Map(health?.containers.map(({ name, redundancyFactor }) => [name, redundancyFactor]));
+  const factors = new Map(health.containers.map(({ name, redundancyFactor }) => [name, redundancyFactor]));
   const weakened: string[] = [];
   for (const { uuid, label } of containers) {
     if (weakened.length > NAMED_MAX) break;
@@ -82,7 +83,7 @@ async function survey(xs: Xstream, pool: Uuid, map: PoolMap): Promise<Survey> {
       if (!isDaosError(error)) throw error;
       log.warn(`pool ${pool}: a drain is checked without the object classes on rank ${rank}: ${error.message}`);
       // An engine of 0.7.0 works, and the other shards of its groups show their classes.
-      if (error.der !== 'UNREG') silentRanks.push(rank);
+      if (!isUnknownRpc(error)) silentRanks.push(rank);
       return [];
     }
   };
