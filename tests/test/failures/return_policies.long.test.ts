@@ -95,16 +95,9 @@ describe('with each value of reintegration and self_heal', () => {
       return (await poolReintegrate(admin, this.label, { ranks: [rank] })).results[0]?.msg ?? '';
     }
 
-    /** Follows the advice of a refusal. */
     async reintegrate(rank: number): Promise<void> {
-      const refusal = await this.askToReintegrate(rank);
-      if (refusal !== '') {
-        expect([this.policy.mode, refusal]).toEqual(['no_data_sync', expect.stringMatching(/DER_NO_PERM/)]);
-        await this.set(PoolProp.REINT_MODE, DATA_SYNC);
-        expect(await this.askToReintegrate(rank)).toBe('');
-      }
+      expect(await this.askToReintegrate(rank)).toBe('');
       await this.settled(rank, /up_in/);
-      await this.set(PoolProp.REINT_MODE, this.policy.modeValue);
       await this.eachObject(async (kv, name) => {
         const wrong = (await kv.getMany(KEYS, 'utf8')).filter((value) => value !== `${this.value}`);
         if (wrong.length > 0) this.faults.push(`${wrong.length} wrong values of ${name} after the return of rank ${rank}`);
@@ -157,7 +150,7 @@ describe('with each value of reintegration and self_heal', () => {
     COURSE_MS,
   );
 
-  it('a rank that has lost the storage of the pool does not return empty, also after a second restart', async () => {
+  it('a rank that has lost the storage of the pool does not return empty', async () => {
     const subjects: Subject[] = [];
     for (const policy of POLICIES.filter(({ name }) => name.endsWith(', none'))) subjects.push(await new Subject(policy).create('0-3'));
     for (const subject of subjects) await subject.run('exclude 3');
@@ -167,11 +160,7 @@ describe('with each value of reintegration and self_heal', () => {
       for (const tier of ['scm', 'data']) await rm(join(temp.storageOf(3), tier, uuid), { recursive: true });
     }
     await systemStart(admin, { ranks: '3' });
-    const asIs = subjects.find(({ policy }) => policy.mode === 'no_data_sync');
-    await until(async () => /DER_NO_PERM|^$/.test((await asIs?.askToReintegrate(3)) ?? ''), 1000);
-    await systemStop(admin, { ranks: '3' });
-    await systemStart(admin, { ranks: '3' });
-    await until(async () => /DER_NO_PERM|^$/.test((await asIs?.askToReintegrate(3)) ?? ''), 1000);
+    await until(async () => (await subjects[0]?.askToReintegrate(3)) === '', 1000);
     await Promise.all(subjects.map((subject) => subject.reintegrate(3)));
     expect((await Promise.all(subjects.map((subject) => subject.finish()))).flat()).toEqual([]);
   });

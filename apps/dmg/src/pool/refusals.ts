@@ -17,12 +17,6 @@ const REASONS: readonly (readonly [Change, string, string])[] = [
     'Reintegration discards the data on this rank, and another rank that is down may hold the only other replicas. Start that rank ' +
       'first (see dmg system query)',
   ],
-  [
-    'reintegrate',
-    'DER_NO_PERM',
-    'The rank may lack data, and the pool copies none with reintegration:no_data_sync. Set the pool property reintegration:data_sync ' +
-      'so that reintegration rebuilds its data',
-  ],
 ];
 
 /** Explains refusals on stderr, each once. */

@@ -157,8 +157,7 @@ export class ContService implements PoolServiceExtension {
   mapChanged({ op }: PoolMapChanged): void {
     if (op === MapOp.EXCLUDE) this.startRedundancyCheck();
     if (op === MapOp.REINT) this.leftovers.request();
-    // without data movement (no_data_sync), a reintegration is complete at once
-    if (op === MapOp.FINISH_REBUILD || op === MapOp.REINT) this.recovery.request();
+    if (op === MapOp.FINISH_REBUILD) this.recovery.request();
   }
 
   async targetsReturning(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void> {

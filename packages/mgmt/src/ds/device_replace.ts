@@ -1,7 +1,7 @@
-import { DaosError, PoolProp, isDaosError, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type Uuid } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 import { errorMessage } from '@daos/gurt';
-import { REINT_NO_DATA_SYNC, dsDeviceReplace, dsPoolSvcExclude, dsPoolSvcGetProp, dsPoolSvcReint, type PoolSvcTarget } from '@daos/pool/ds';
+import { dsDeviceReplace, dsPoolSvcExclude, dsPoolSvcReint, type PoolSvcTarget } from '@daos/pool/ds';
 
 import { findPoolByUuid } from './upcall.js';
 
@@ -34,10 +34,6 @@ async function exclude(xs: Xstream, pool: Uuid, targets: readonly number[]): Pro
   const { rank } = xs.engine;
   try {
     const service = await serviceOf(xs, pool);
-    const [mode] = await dsPoolSvcGetProp(xs, service, [PoolProp.REINT_MODE]);
-    if (mode?.value === REINT_NO_DATA_SYNC) {
-      throw new DaosError('NO_PERM', 'with reintegration:no_data_sync they would return empty; set reintegration:data_sync');
-    }
     await dsPoolSvcExclude(xs, service, [{ rank, targets }]);
   } catch (cause) {
     if (!isDaosError(cause)) throw cause;

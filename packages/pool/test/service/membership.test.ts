@@ -7,7 +7,7 @@ import { PATH_ROOT, PoolKey } from '../../src/ds/service/layout.js';
 import { poolChangeTargets, poolExtend } from '../../src/ds/membership/map_change.js';
 import { planRebuild } from '../../src/ds/membership/rebuild_policy.js';
 import { systemSelfHealParse } from '../../src/ds/membership/system_policy.js';
-import { poolGetProps, poolSetProps } from '../../src/ds/ops/props.js';
+import { poolGetProps } from '../../src/ds/ops/props.js';
 import { poolQuery, poolQueryTargets } from '../../src/ds/ops/query.js';
 import { poolUpgrade } from '../../src/ds/level/upgrade.js';
 import { ServiceFixture } from '../service_fixture.js';
@@ -116,47 +116,12 @@ describe('members of a pool', () => {
 
   const noDataSync = { number: PoolProp.REINT_MODE, value: 1n };
 
-  it('takes targets back as they are while nothing is written (reintegration:no_data_sync)', async () => {
+  it('rebuilds no excluded target, but compares one that returns (reintegration:no_data_sync)', async () => {
     await fourNodes({ props: [noDataSync] });
     expect(await change(MapOp.EXCLUDE, [{ rank: 1 }])).toMatchObject({ rebuildVersion: 0 });
     expect(statesOf(fixture.service.map, 1)).toEqual([DOWN, DOWN]);
-    expect(await change(MapOp.REINT, [{ rank: 1 }])).toMatchObject({ rebuildVersion: 0 });
-    expect(statesOf(fixture.service.map, 1)).toEqual([UPIN, UPIN]);
-  });
-
-  it('does not take back what missed writes, whenever the property was set (DER_NO_PERM)', async () => {
-    await fourNodes();
-    await change(MapOp.EXCLUDE, [{ rank: 1 }]);
-    await poolSetProps(fixture.service, fixture.op(), [noDataSync]);
-    await expect(change(MapOp.REINT, [{ rank: 1 }])).rejects.toMatchObject({ der: 'NO_PERM' });
-    expect(statesOf(fixture.service.map, 1)).toEqual([DOWN, DOWN]);
-    // stated again, the property does not count from then on
-    await change(MapOp.EXCLUDE, [{ rank: 2 }]);
-    await poolSetProps(fixture.service, fixture.op(), [noDataSync]);
-    await change(MapOp.REINT, [{ rank: 2 }]);
-    expect(statesOf(fixture.service.map, 2)).toEqual([UPIN, UPIN]);
-  });
-
-  it.each<[string, ...[MapOp, number][]]>([
-    ['was drained', [MapOp.DRAIN, 1], [MapOp.FINISH_REBUILD, 1]],
-    ['was rebuilt along with a drain', [MapOp.EXCLUDE, 1], [MapOp.DRAIN, 2], [MapOp.FINISH_REBUILD, 1], [MapOp.FINISH_REBUILD, 2]],
-    ['is being rebuilt along with a drain', [MapOp.EXCLUDE, 1], [MapOp.DRAIN, 2]],
-  ])('does not take back without a copy a rank that %s (DER_NO_PERM)', async (_, ...steps) => {
-    await fourNodes({ props: [noDataSync] });
-    for (const [op, rank] of steps) await change(op, [{ rank }]);
-    const version = fixture.service.mapVersion;
-    await expect(change(MapOp.REINT, [{ rank: 1 }])).rejects.toThrow(/DER_NO_PERM.*rank 1 .*set reintegration:data_sync/);
-    expect(fixture.service.mapVersion).toBe(version);
-  });
-
-  it('does not end the refill of one target by taking back another of its rank without a copy', async () => {
-    await fourNodes();
-    await change(MapOp.EXCLUDE, [{ rank: 1, targets: [0] }]);
-    await change(MapOp.REINT, [{ rank: 1, targets: [0] }]);
-    await poolSetProps(fixture.service, fixture.op(), [noDataSync]);
-    await change(MapOp.EXCLUDE, [{ rank: 1, targets: [1] }]);
-    await expect(change(MapOp.REINT, [{ rank: 1 }])).rejects.toMatchObject({ der: 'NO_PERM' });
-    expect(statesOf(fixture.service.map, 1)).toEqual([UP, DOWN]);
+    expect((await change(MapOp.REINT, [{ rank: 1 }])).rebuildVersion).toBeGreaterThan(0);
+    expect(statesOf(fixture.service.map, 1)).toEqual([UP, UP]);
   });
 
   it('excludes what is being drained or filled as if that had not begun', async () => {

@@ -7,7 +7,7 @@ import { prepareReturning } from '../../src/ds/membership/returning.js';
 
 const { NEW, UP, UPIN, DOWN, DRAIN } = ComponentStatus;
 const WHOLE = poolMapBuild({ ranks: [0, 1], targetsPerRank: 2 });
-const RULES = { failedNodesMax: 2, readOnlyVersion: undefined };
+const RULES = { failedNodesMax: 2 };
 const EXTENSION = { ranks: [2], targetsPerRank: 2, faultDomains: [] };
 
 /** Reintegrates rank 1 while target 1 of some rank has a faulty device. */

@@ -1,4 +1,4 @@
-import { ComponentStatus, DaosError, MapOp, PoolProp, UUID_NIL, poolMapExclude, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, MapOp, UUID_NIL, poolMapExclude, type Uuid } from '@daos/common';
 import type { RdbTx } from '@daos/rdb';
 
 import { dcRsvcCall } from '../../dc/service_call.js';
@@ -7,7 +7,6 @@ import type { ServiceRpc } from '../../service_rpc.js';
 import { poolChangeTargets } from '../membership/map_change.js';
 import { namedTargets } from '../membership/map_plan.js';
 import { servePoolRpc } from '../serve.js';
-import { REINT_NO_DATA_SYNC, poolPropsGet } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolSystem } from '../system.js';
 
@@ -72,7 +71,7 @@ function serveLeader(system: PoolSystem): void {
 
 /** An exclusion protects only containers with a redundancy factor. */
 function checkRebuildable(service: PoolService, tx: RdbTx, targets: readonly RankTargets[], losesNothing: boolean): void {
-  if (!service.rebuild || poolPropsGet(tx, [], [PoolProp.REINT_MODE])[0]?.value === REINT_NO_DATA_SYNC) {
+  if (!service.rebuild) {
     throw new DaosError('NO_PERM', `pool ${service.uuid} does not copy data to a reintegrated target`);
   }
   if (losesNothing) return;

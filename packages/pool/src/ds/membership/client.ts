@@ -50,7 +50,7 @@ export function dsPoolSvcDrain(xs: Xstream, pool: PoolSvcTarget, targets: readon
 
 /**
  * Takes excluded targets back. Their storage must be there, and is filled anew. DER_BUSY for targets that are being drained, DER_RF while
- * another rank is away that may have the only other replicas, DER_NO_PERM for what may lack data and would not be filled.
+ * another rank is away that may have the only other replicas.
  */
 export function dsPoolSvcReint(xs: Xstream, pool: PoolSvcTarget, targets: readonly RankTargets[]): Promise<PoolMapChange> {
   return svcCall(xs, pool, POOL_REINT, { targets: wire(targets) });

@@ -5,8 +5,6 @@ import type { RdbTx } from '@daos/rdb';
 import type { PoolMapChange } from '../../membership_rpc.js';
 import { deviceUnder } from '../faults/faulty_devices.js';
 import { checkJoining } from '../level/engines.js';
-import { decodeU32 } from '../service/codec.js';
-import { PATH_ROOT, PoolKey } from '../service/layout.js';
 import { REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
 import type { PoolService, Written } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
@@ -145,7 +143,7 @@ export function rebuildRulesOf(service: PoolService, tx: RdbTx): RebuildRules & 
     systemRebuilds: service.systemPolicy.rebuilds,
     holdMs: rebuildHoldMs(tx),
     isDisabled: process.env['DAOS_REBUILD'] === 'no',
-    isReadOnly: mapRulesOf(tx).readOnlyVersion !== undefined,
+    isReadOnly: mapRulesOf(tx).isReadOnly === true,
   };
 }
 
@@ -158,14 +156,8 @@ function report(service: PoolService, map: PoolMap, op: MapOp, rebuild: RebuildR
 export function mapRulesOf(tx: RdbTx): MapRules {
   return {
     failedNodesMax: failedNodesMax(process.env['DAOS_POOL_RF']),
-    readOnlyVersion: poolPropNumber(tx, PoolProp.REINT_MODE) === Number(REINT_NO_DATA_SYNC) ? readOnlyVersion(tx) : undefined,
+    isReadOnly: poolPropNumber(tx, PoolProp.REINT_MODE) === Number(REINT_NO_DATA_SYNC),
   };
-}
-
-/** A pool that had the property before this was noted may have missed anything. */
-function readOnlyVersion(tx: RdbTx): number {
-  const value = tx.lookup(PATH_ROOT, PoolKey.READ_ONLY_VERSION);
-  return value ? decodeU32(value) : Infinity;
 }
 
 function failedNodesMax(text: string | undefined): number {

@@ -9,7 +9,6 @@ import {
   type PoolMap,
   type PoolTarget,
 } from '@daos/common';
-import { isExcluded } from '@daos/common/internal';
 
 import type { RankTargets } from '../../membership_rpc.js';
 import type { AbsenceKind } from './rebuild_hold.js';
@@ -37,11 +36,8 @@ export interface Extension {
 export interface MapRules {
   /** Most nodes that may have targets whose data is not rebuilt yet (`DAOS_POOL_RF`). */
   readonly failedNodesMax: number;
-  /**
-   * Nothing is written to the pool since this version of its map (property `reintegration:no_data_sync`): targets come back with what they
-   * hold. Undefined: their data are copied anew.
-   */
-  readonly readOnlyVersion: number | undefined;
+  /** Property `reintegration:no_data_sync`: an exclusion starts no rebuild. */
+  readonly isReadOnly?: boolean;
 }
 
 export interface MapPlan {
@@ -108,40 +104,12 @@ export function planExtension(
   return apply(grown.map, MapOp.EXTEND, ids, 'admin', rules);
 }
 
-function apply(map: PoolMap, op: MapOp, ids: readonly number[], source: MapChangeSource, { readOnlyVersion }: MapRules): MapPlan {
+function apply(map: PoolMap, op: MapOp, ids: readonly number[], source: MapChangeSource, { isReadOnly }: MapRules): MapPlan {
   const options = { excludeRank: source === 'detection' };
   const { map: changed, changedVersion } = op === MapOp.EXCLUDE ? poolMapExclude(map, ids, options) : poolMapUpdate(map, op, ids, options);
-  if (readOnlyVersion !== undefined && changedVersion !== 0) {
-    // It stays DOWN: nobody else has its data, and readers must not look for them elsewhere.
-    if (op === MapOp.EXCLUDE) return { map: changed, rebuildVersion: 0 };
-    if (op === MapOp.REINT) {
-      checkMissedNothing(map, ids, readOnlyVersion);
-      return { map: poolMapUpdate(changed, MapOp.FINISH_REBUILD, ids).map, rebuildVersion: 0 };
-    }
-  }
+  // It stays DOWN: no other target has its data, and readers must not look for it elsewhere.
+  if (isReadOnly && op === MapOp.EXCLUDE) return { map: changed, rebuildVersion: 0 };
   return { map: changed, rebuildVersion: MOVING.includes(op) ? changedVersion : 0 };
-}
-
-/**
- * DER_NO_PERM unless the excluded targets hold exactly what the layout will expect of them: nothing was written since they left, and no
- * data has moved. Every rebuild that finishes makes all excluded targets DOWNOUT, so none has finished since a DOWN one left.
- */
-function checkMissedNothing(map: PoolMap, ids: readonly number[], readOnlyVersion: number): void {
-  const isMoving = map.targetsByStatus(ComponentStatus.UP | ComponentStatus.DRAIN).length > 0;
-  for (const id of ids) {
-    const target = map.targetById(id);
-    if (!target || !isExcluded(target)) continue;
-    if (target.failSeq <= readOnlyVersion) throw needsCopy(target.rank, 'may have missed writes');
-    if (isMoving || target.status !== ComponentStatus.DOWN) throw needsCopy(target.rank, 'has missed a movement of data');
-  }
-}
-
-/** The refusal of a reintegration without a copy. */
-export function needsCopy(ranks: number | readonly number[], reason: string): DaosError {
-  return new DaosError(
-    'NO_PERM',
-    `rank ${ranks} ${reason}, and reintegration:no_data_sync copies nothing; set reintegration:data_sync to rebuild its data`,
-  );
 }
 
 /** DER_NONEXIST for a rank or target that the pool has not, when the administrator names it. */

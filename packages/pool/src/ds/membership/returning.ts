@@ -1,14 +1,14 @@
-import { ComponentStatus, DaosError, PoolProp, UUID_NIL, retrying, type PoolTarget, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, PoolProp, retrying, type PoolTarget, type Uuid } from '@daos/common';
 import { isExcluded, isServing } from '@daos/common/internal';
 
 import type { RankTargets } from '../../membership_rpc.js';
 import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import { checkJoining } from '../level/engines.js';
 import { REINT_INCREMENTAL, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
-import type { ContainerAudit, PoolRebuild } from '../service/pool_rebuild.js';
+import type { ContainerAudit } from '../service/pool_rebuild.js';
 import type { PoolService } from '../service/pool_service.js';
 import { absencesLoad } from './absences.js';
-import { isLeftOut, namedTargets, needsCopy, type TargetsChange } from './map_plan.js';
+import { isLeftOut, namedTargets, type TargetsChange } from './map_plan.js';
 import { absentTargets } from './return_plan.js';
 
 const { DOWN } = ComponentStatus;
@@ -54,7 +54,7 @@ async function prepareTargets(service: PoolService, change: TargetsChange, fault
     isAutomatic: poolPropNumber(tx, PoolProp.AUTO_REINTEGRATE) !== 0,
     absences: absencesLoad(tx),
   }));
-  if (mode !== REINT_NO_DATA_SYNC) checkSourcesPresent(service, returning);
+  checkSourcesPresent(service, returning);
   const ranks = byRank(returning);
   await Promise.all(ranks.map(async ({ rank }) => service.duties?.sendMap(rank)));
   await checkJoining(
@@ -75,28 +75,15 @@ async function prepareTargets(service: PoolService, change: TargetsChange, fault
     isTrusted ? rebuild.audit(ranks, containers) : Promise.resolve([]);
   await service.targetsReturning(returning, audit);
 
-  if (mode === REINT_NO_DATA_SYNC && outdated.length > 0) throw needsCopy(outdated, 'has gone back in time');
-  if (mode === REINT_NO_DATA_SYNC) return checkHaveStorage(service, rebuild, ranks);
   const isUnrebuilt = returning.every((target) => target.status === DOWN && absent.includes(target));
-  const isIncremental = change.source === 'detection' || mode === REINT_INCREMENTAL || isUnrebuilt;
+  // Only a comparison shows that a target of a read-only pool has missed nothing.
+  const isIncremental = change.source === 'detection' || mode === REINT_INCREMENTAL || mode === REINT_NO_DATA_SYNC || isUnrebuilt;
   // Stale replicas are deleted only as they are replaced, so a target that left the pool full may have no room for the first copy.
   const hadNoRoom = rebuild.status.errorStatus === NO_SPACE;
   await rebuild.discard(ranks, { keepsReplicas: faultySource !== undefined || (isIncremental && outdated.length === 0 && !hadNoRoom) });
   // A target that stays out is refilled, or compared with its sources, whenever it returns.
   const emptied = outdated.filter((rank) => !map.hasServingTarget(rank));
   await Promise.all(emptied.map(async (rank) => service.duties?.failures?.watch.discarded(rank)));
-}
-
-/**
- * DER_NO_PERM for a rank whose storage of the pool is new: `dmg pool reintegrate` creates what is missing. Only such a target fails the audit
- * of a container that does not exist.
- */
-async function checkHaveStorage(service: PoolService, rebuild: PoolRebuild, ranks: readonly Required<RankTargets>[]): Promise<void> {
-  if ((await service.read((tx) => service.listContainers(tx))).length === 0) return;
-  for (const targets of ranks) {
-    const passed = await rebuild.audit([targets], [{ uuid: UUID_NIL, since: 0, faultLevel: 0 }]);
-    if (passed.length === 0) throw needsCopy(targets.rank, 'holds no container of the pool');
-  }
 }
 
 /** DER_AGAIN while the fault lasts for which a rank may have been excluded: its links are tried in both directions. */

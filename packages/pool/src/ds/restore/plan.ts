@@ -101,7 +101,7 @@ export function withoutRanks(plan: RestorePlan, absent: readonly number[]): Rest
   const before = mapOf(plan);
   const targets = absent.filter((rank) => before.hasServingTarget(rank)).map((rank) => ({ rank }));
   const change = { op: MapOp.EXCLUDE, targets, source: 'detection', force: true } as const;
-  const map = targets.length > 0 ? planTargetsChange(before, change, { failedNodesMax: Infinity, readOnlyVersion: undefined }).map : before;
+  const map = targets.length > 0 ? planTargetsChange(before, change, { failedNodesMax: Infinity }).map : before;
   return { ...plan, mapVersion: map.version, map: map.encode(), ranks: plan.ranks.filter(({ rank }) => !absent.includes(rank)) };
 }
 

@@ -107,7 +107,7 @@ export function poolPropsSet(tx: RdbTx, props: readonly PropertyEntry[], map: Po
   for (const prop of props) store(tx, prop);
 }
 
-/** Notes since when a pool is only read: a target that is taken back as it is must not have missed anything. */
+/** Notes since when a pool is only read. A leader of 0.7.0 takes a target back as it is if it has left since then. */
 function noteReadOnly(tx: RdbTx, props: readonly PropertyEntry[], map: PoolMap): void {
   const mode = props.find(({ number }) => number === PoolProp.REINT_MODE)?.value;
   if (mode !== REINT_NO_DATA_SYNC || poolPropGet(tx, [], PoolProp.REINT_MODE) === mode) return;

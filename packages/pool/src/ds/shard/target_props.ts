@@ -20,7 +20,7 @@ export interface PoolTargetProps {
   readonly dataThresholdBytes: number;
   /** `tier_split`; undefined until a leader has sent it. */
   readonly sharesTiers?: boolean | undefined;
-  /** Targets may come back without what was written while they were away (`reintegration:no_data_sync`), so nothing is. */
+  /** `reintegration:no_data_sync`: nothing is written, so that targets miss nothing while they are away. */
   readonly isReadOnly: boolean;
 }
 
