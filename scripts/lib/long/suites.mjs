@@ -34,7 +34,7 @@ export const RULES = {
     ],
     artifacts: ['sdk'],
   },
-  histories: { prefixes: ['object/histories/'] },
+  order: { prefixes: ['object/histories/'] },
   failures: { prefixes: ['tests/failures/', 'container/'] },
   mount: { prefixes: ['tests/files/mount', 'tests/files/coreutils'] },
   simulation: { prefixes: ['tests/simulation/', 'cart/sim/', 'dfs/sim/', 'engine/sim/', 'object/lease/', 'pool/sim/', 'rebuild/sim/'] },

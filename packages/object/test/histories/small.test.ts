@@ -4,7 +4,7 @@ import { AT_EVERY_POINT, CLASSES, casesOf, explore } from './schedules.js';
 
 const OPERATIONS = [Op.put, Op.across, Op.stripe, Op.tail, Op.punchSingle, Op.punchDkey];
 
-// The suite `histories` runs all operations, longer sequences and more schedules.
+// The suite `order` runs all operations, longer sequences and more schedules.
 describe.each(CLASSES)('small histories of %s', (className) => {
   it('read like the model after every sequence of two operations', async () => {
     const explorer = new Explorer(className);
