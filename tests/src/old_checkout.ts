@@ -8,6 +8,8 @@ import { join } from 'node:path';
 
 import { WORKSPACE, outsideNx } from './commands.js';
 
+/** Release 0.7.0, the only one whose engines run beside those of this tree. */
+export const PREVIOUS_RELEASE = 'f63dc609';
 const CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'daos-ci/commits');
 
 /**

@@ -5,7 +5,7 @@ import type { MessageType } from '@daos/proto';
 import { DevManageResp, DevReplaceReq, NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
 import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolEvictReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
 import { PoolQueryReq, PoolQueryResp, PoolRebuildStartReq, PoolRebuildStopReq, PoolReintReq } from '@daos/proto/mgmt/pool';
-import { PoolRebuildStatus_State } from '@daos/proto/mgmt/pool';
+import { PoolRebuildStatus_State, PoolUpgradeReq } from '@daos/proto/mgmt/pool';
 import { DaosResp } from '@daos/proto/mgmt/svc';
 import { InvariantError } from '@daos/simulation';
 
@@ -81,6 +81,13 @@ export class Administrator {
   async extend(rank: number): Promise<void> {
     this.mayHaveLostPlainData ||= this.cluster.settings.overlaps;
     await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
+  }
+
+  /** Nothing excuses its failure. */
+  async upgradePool(): Promise<void> {
+    this.pendingCommands++;
+    await this.call(MgmtMethod.POOL_UPGRADE, PoolUpgradeReq, {}, DaosResp).catch((error: unknown) => this.cluster.simulation.fail(error));
+    this.pendingCommands--;
   }
 
   async postponeRebuild(ms: number): Promise<void> {

@@ -1,6 +1,6 @@
 import type { Fault } from '@daos/simulation';
 
-import { GRAY_MS, HEALTHY } from './faults.js';
+import { GRAY_MS, HEALTHY, withUpgrades } from './faults.js';
 import { FIXED_ENV, type Settings } from './settings.js';
 
 /** Fixed settings and faults that lead the simulation to one situation. The seed varies only the load, the placement and the timing. */
@@ -30,7 +30,8 @@ const BURSTS = Array.from({ length: 20 }, (_, i) => custom('extend', 0, 250, 500
 /** The pool recovers between two rounds. */
 function directed(settings: Partial<Settings>, ...rounds: readonly Fault[][]): DirectedCase {
   const faults = rounds.flatMap((round, i) => round.map((fault) => ({ ...fault, after: { moment: HEALTHY, count: i + 1 } })));
-  return { settings: { ...PLAIN_SETTINGS, ...settings }, faults };
+  const all = { ...PLAIN_SETTINGS, ...settings };
+  return { settings: all, faults: withUpgrades(0, all, faults) };
 }
 
 export const CASES: Readonly<Record<string, DirectedCase>> = {
@@ -46,6 +47,11 @@ export const CASES: Readonly<Record<string, DirectedCase>> = {
   brokenLink: directed({}, ...[0, 1, 2].map((rank) => [custom('brokenLink', rank, GRAY_MS)])),
   brokenLinkOnFullDisks: directed({ targets: 2, hasNewcomers: true }, [...FULL_DISKS, custom('brokenLink', 1, GRAY_MS)]),
   oldImage: directed({ workloads: ['privateObjects', 'lists'] }, [custom('oldImage', 1, 5000), ...BURSTS.slice(2, 4)]),
+  rawAggregation: directed({ rawFailures: 1 }, BURSTS.slice(0, 6)),
+  rawRebuild: directed({ ranks: 4, rawFailures: 1 }, ...[1, 2].map((rank) => [custom('exclude', rank, 10_000)])),
+  twoParities: directed({ ranks: 5, serviceReplicas: 5, rawFailures: 2 }, [custom('kill', 1, 60_000), custom('kill', 2, 5000, 2000)]),
+  rollingUpgrade: directed({ ranks: 4, rawFailures: 1, upgrade: { serversFirst: 0, previousClients: [] } }),
+  previousClient: directed({ rawFailures: 1, upgrade: { serversFirst: 0, previousClients: ['client1'] } }),
   hungEngines: directed(
     { ranks: 5, serviceReplicas: 5, hasNewcomers: true },
     [1, 2].map((rank) => ({ at: 0, kind: 'stall', args: on(rank, 30_000) })),

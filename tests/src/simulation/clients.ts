@@ -18,6 +18,7 @@ import { Locks } from './workloads/locks.js';
 import { Overtaking } from './workloads/overtaking.js';
 import { Pairs } from './workloads/pairs.js';
 import { PrivateObjects } from './workloads/private_objects.js';
+import { Raw } from './workloads/raw.js';
 import { pick, type Client, type Step, type Workload } from './workloads/workload.js';
 
 /** Operations cost most of the CPU time, so they are sparse except when a fault begins or ends, and ever sparser while it lasts. */
@@ -36,6 +37,7 @@ const CLASSES = ['RP_2GX', 'RP_3G1', 'EC_2P1G1'];
 /** The client hosts, and the load that they put on the system. */
 export class Clients {
   readonly counts = { operations: 0, failed: 0 };
+  readonly raw: Raw | undefined;
   private readonly workloads: Workload[];
   private readonly connected = new Map<string, { readonly client: Client; readonly steps: Step[] }>();
   /** By client, the loops that run in its present incarnation. */
@@ -65,6 +67,9 @@ export class Clients {
     };
     this.workloads = [...settings.workloads.flatMap((name) => choices[name]), ...(settings.theme === 'fullPool' ? [this.filler] : [])];
     if (settings.hasRewrites) this.workloads.push(new History(cluster, REDUNDANT));
+    const attempt = ({ name }: Client, step: Step): Promise<boolean> => this.attempt(simulation.processNamed(name), step);
+    this.raw = settings.rawFailures && new Raw(cluster, settings.rawFailures, attempt);
+    if (this.raw) this.workloads.push(this.raw);
   }
 
   /** Creates the containers. The load then runs until `stop`. */

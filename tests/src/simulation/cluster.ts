@@ -19,6 +19,7 @@ const BUG = /assertion failed|AssertionError|TypeError|RangeError|ReferenceError
 
 /** The time, host and thread of a log line. All threads share the logger, which therefore names the wrong ones. */
 const LOG_ORIGIN = / [\d/]+ [\d:.]+ \S+ \S+\]/;
+const REBUILD = /data movement is pending|started, covering data up to epoch/;
 const ONLY_COPY = /object (\S+) has values that exist only on a faulty device/;
 
 export type Host = SimProcess<never>;
@@ -31,6 +32,10 @@ export class Cluster {
   readonly excuses: Excuses;
   /** The objects for which an event has advised a repair, as `HI.LO`. */
   readonly objectsToRepair = new Set<string>();
+  /** Called when the pool map has changed so that data moves, and when an engine starts to move it. */
+  onRebuild = (): void => undefined;
+  /** The hosts on which the previous release is installed. */
+  private readonly previousHosts: Set<string>;
   private readonly engines = new Map<Host, { readonly engine: RunningEngine; readonly thread: SimThread }>();
 
   constructor(
@@ -38,24 +43,40 @@ export class Cluster {
     private readonly program: SimProgram,
     readonly settings: Settings,
     private readonly onLog: (line: string) => void,
+    private readonly previous?: SimProgram,
   ) {
     const names = serverNames(settings);
+    this.previousHosts = new Set(previous ? [...names, ...(settings.upgrade?.previousClients ?? [])] : []);
     this.excuses = new Excuses(simulation, settings);
     this.internet = new SimInternet(simulation);
     this.control = new ControlPlane(simulation, names.length);
     this.servers = names.map((name) => simulation.process(name, (host) => host.task(() => this.runEngine(host))));
   }
 
+  get hasPreviousEngine(): boolean {
+    return this.servers.some(({ name }) => this.runsPrevious(name));
+  }
+
+  runsPrevious(name: string): boolean {
+    return this.previousHosts.has(name);
+  }
+
+  /** Installs this release on a server that is down. */
+  install({ name }: Host): void {
+    this.previousHosts.delete(name);
+  }
+
   /** Starts the Node.js process of a host that is booting. */
   launch(host: Host): SimHost {
     const { simulation } = this;
     return new SimHost(host, {
-      program: this.program,
+      program: (this.runsPrevious(host.name) && this.previous) || this.program,
       internet: this.internet,
       env: this.settings.env,
       print: (text) => {
         this.log(`${host.name} ${text.replace(LOG_ORIGIN, '').trimEnd()}`);
         if (BUG.test(text)) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
+        if (REBUILD.test(text)) this.onRebuild();
         const [, object] = ONLY_COPY.exec(text) ?? [];
         if (object === undefined) return;
         this.objectsToRepair.add(object);

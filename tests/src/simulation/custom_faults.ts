@@ -24,6 +24,14 @@ export function defineFaults(cluster: Cluster, admin: Administrator, fillPool: (
     return () => host.release();
   });
   define('stop', (host, forMs) => void cluster.stop(host, () => simulation.after(forMs, () => host.release())));
+  define('upgrade', (host, forMs) => {
+    cluster.stop(host, () => {
+      cluster.install(host);
+      simulation.after(forMs, () => host.release());
+    });
+    return undefined;
+  });
+  define('poolUpgrade', () => void admin.upgradePool());
   define('brokenLink', (host) => cut([host], (id) => id === (host.id + 1) % servers.length));
   define('blockedPort', (host) => internet.block(host, FABRIC_PORT + FIRST_TARGET_TAG));
   define('ioErrors', (host) => {

@@ -36,6 +36,11 @@ export class Excuses {
     private readonly settings: Settings,
   ) {}
 
+  /** No fault has struck since the pool was last healthy. */
+  get isCalm(): boolean {
+    return this.excuses.every(({ untilMs }) => untilMs < Infinity);
+  }
+
   struck(fault: Fault): void {
     const { settings, failedServers } = this;
     const name = nameOf(fault);

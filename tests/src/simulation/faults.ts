@@ -38,8 +38,10 @@ const LONG_MS = { minutes: 450_000, hours: 3_600_000 };
 /** Longer than a call's default timeout. */
 const HANG_MS = 65_000;
 const RESTART_MS_MAX = 3000;
+/** A server that is away for half a minute is rebuilt elsewhere. */
+const INSTALL_MS_MAX = 60_000;
 /** The faults with which a server has to keep serving reads. */
-const HARMLESS = ['slow', 'clockJump', 'extend', 'fullPool', 'fullDisk'];
+const HARMLESS = ['slow', 'clockJump', 'extend', 'fullPool', 'fullDisk', 'poolUpgrade'];
 
 /** The faults of a seed. `secondsMax` bounds how long each lasts; by default a few seeds get faults of minutes. */
 export function faultsOf(seed: number, secondsMax?: number): Fault[] {
@@ -74,7 +76,7 @@ export function faultsOf(seed: number, secondsMax?: number): Fault[] {
   const after = (times: number): Pick<Fault, 'after'> => ({ after: { moment: HEALTHY, count: times } });
   const ofServers = generateFaults(seed, plan).map((fault, i) => (i === 0 ? themed(fault) : lasting(fault)));
   const rounds = settings.overlaps ? 1 : count;
-  return [
+  const faults = [
     ...ofServers.map((fault, i) => ({ ...fault, ...after(settings.overlaps ? 1 : i + 1) })),
     ...[...generateFaults(seed + 1, ofClients), ...generateFaults(seed + 2, ofVisitor), ...generateFaults(seed + 3, ofClocks)].map(
       (fault) => ({ ...fault, ...after(1) }),
@@ -85,6 +87,27 @@ export function faultsOf(seed: number, secondsMax?: number): Fault[] {
       ...fault,
       ...after(settings.devices?.beside === 'all' ? 1 : rounds + 1 + Number(settings.hangs)),
     })),
+  ];
+  return withUpgrades(seed, settings, faults);
+}
+
+/** Adds the rounds of a rolling upgrade before and after those of the `others`. */
+export function withUpgrades(seed: number, settings: Settings, others: readonly Fault[]): Fault[] {
+  if (!settings.upgrade) return [...others];
+  const { serversFirst } = settings.upgrade;
+  const random = seededRandom(seed ^ 0x09ad);
+  const [servers, left] = [serverNames(settings), serverNames(settings)];
+  const rounds = Math.max(0, ...others.map(({ after }) => after?.count ?? 0));
+  const inRound = (fault: Fault, count: number): Fault => ({ ...fault, after: { moment: HEALTHY, count } });
+  const step = (name: string, process = '', forMs = 1): Fault => ({ at: 500, kind: 'custom', args: { name, process, forMs } });
+  const upgrades = servers.map((_, i) => {
+    const [process] = left.splice(random.below(left.length), 1);
+    return inRound(step('upgrade', process, Math.ceil(INSTALL_MS_MAX * random.next() ** 3)), i + 1 + (i < serversFirst ? 0 : rounds));
+  });
+  return [
+    ...others.map((fault) => inRound(fault, (fault.after?.count ?? 0) + serversFirst)),
+    ...upgrades,
+    inRound(step('poolUpgrade', servers[0]), rounds + servers.length + 1),
   ];
 }
 

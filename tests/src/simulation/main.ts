@@ -93,8 +93,10 @@ for (current of seedsOf(positionals)) {
   try {
     const env = { DAOS_SIM_FAULTS: process.env['DAOS_SIM_FAULTS'] };
     const { hashes, events } = await runSeeds({ scenario, firstSeed: current, seeds: 1, shrink, env });
+    const { inherited = 0 } = reports.get(current) ?? {};
     console.log(
-      `seed ${current} passed: trace ${hashes.get(current)}, ${events} events, ${((performance.now() - startMs) / 1000).toFixed(1)} s`,
+      `seed ${current} passed: trace ${hashes.get(current)}, ${events} events, ${((performance.now() - startMs) / 1000).toFixed(1)} s` +
+        (inherited > 0 ? `; ${inherited} reads showed damage by the previous release` : ''),
     );
   } catch (error) {
     if (!(error instanceof SeedFailure)) throw error;

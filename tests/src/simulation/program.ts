@@ -1,11 +1,13 @@
 import { readFile } from 'node:fs/promises';
 import { createRequire } from 'node:module';
+import { join } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 import { assert } from '@daos/gurt';
 import { SimProgram, type SimThread } from '@daos/simulation';
 import { build, type Plugin } from 'esbuild';
 
+import { PREVIOUS_RELEASE, oldCheckout } from '../old_checkout.js';
 import type { SourceChange } from './planted_bugs.js';
 
 const PACKAGES = fileURLToPath(new URL('../../../../packages', import.meta.url));
@@ -76,22 +78,31 @@ const KERNELS = ['crc32', 'crc32c', 'crc32cChunks', 'crc32cImplementation', 'dig
 
 const requireReal = createRequire(import.meta.url);
 
+let previous: Promise<SimProgram> | undefined;
+
+/** The program of the previous release. The first call on a host builds that, which takes minutes. */
+export function previousProgram(): Promise<SimProgram> {
+  const bundle = async (): Promise<SimProgram> =>
+    buildProgram(undefined, join(await oldCheckout(PREVIOUS_RELEASE, { isBundled: true }), 'packages'));
+  return (previous ??= bundle());
+}
+
 /** Bundles the compiled engine and client libraries. */
-export async function buildProgram(bug?: SourceChange): Promise<SimProgram> {
+export async function buildProgram(bug?: SourceChange, packages = PACKAGES): Promise<SimProgram> {
   const entries = [
     ...LIBRARIES.map((name) => `'@daos/${name}': () => require('@daos/${name}')`),
     ...THREAD_SCRIPTS.map((name) => `'${BASE_URL}${name}': () => require('./engine/dist/src/${name}').main()`),
   ];
   const { outputFiles } = await build({
-    stdin: { contents: `module.exports = { ${entries.join()} };`, resolveDir: PACKAGES },
-    absWorkingDir: PACKAGES,
+    stdin: { contents: `module.exports = { ${entries.join()} };`, resolveDir: packages },
+    absWorkingDir: packages,
     ...{ bundle: true, write: false, format: 'cjs', platform: 'node', target: 'node20', logLevel: 'error' },
     external: ['lmdb', '@node-rs/crc32', 'msgpackr-extract', ...UNUSED],
     supported: { 'dynamic-import': false },
     define: { ...SimProgram.REPLACEMENTS, 'import.meta.url': JSON.stringify(BASE_URL) },
     plugins: [DRPC_SOCKETS, ...[...FOR_THREADS, ...LIMITS, ...(bug ? [bug] : [])].map(changing)],
   });
-  return new SimProgram(outputFiles[0]?.text ?? '', 'simulated_daos.cjs');
+  return new SimProgram(outputFiles[0]?.text ?? '', packages === PACKAGES ? 'simulated_daos.cjs' : 'previous_daos.cjs');
 }
 
 /** The native modules of a thread: real checksums and erasure codes, simulated files. Undefined for any other name. */

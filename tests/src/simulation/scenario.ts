@@ -11,6 +11,7 @@ import { runRestore } from './restore/restore.js';
 import { LostRank } from './lost_rank.js';
 import { FullDisks } from './full_disks.js';
 import { Newcomers } from './newcomers.js';
+import { previousProgram } from './program.js';
 import { settingsOf } from './settings.js';
 
 const START_MS_MAX = 60_000;
@@ -23,6 +24,8 @@ export interface RunReport {
   readonly faults: readonly Fault[];
   readonly operations: number;
   readonly failed: number;
+  /** Reads of raw objects whose difference from the model the previous release may have caused. */
+  readonly inherited: number;
 }
 
 export interface SystemOptions {
@@ -40,9 +43,10 @@ export function systemScenario(program: SimProgram, { faultSecondsMax, directed,
     name: 'system',
     faults: (seed) => directed?.faults ?? faultsOf(seed, faultSecondsMax),
     async run(simulation) {
-      const cluster = new Cluster(simulation, program, directed?.settings ?? settingsOf(simulation.seed), onLog);
+      const settings = directed?.settings ?? settingsOf(simulation.seed);
+      const cluster = new Cluster(simulation, program, settings, onLog, settings.upgrade && (await previousProgram()));
       const clients = await failingOnRejections(simulation, () => run(cluster));
-      onReport({ virtualMs: simulation.nowMs, faults: simulation.faults, ...clients.counts });
+      onReport({ virtualMs: simulation.nowMs, faults: simulation.faults, ...clients.counts, inherited: clients.raw?.inherited ?? 0 });
     },
   };
 }
@@ -55,7 +59,7 @@ export function restoreScenario(program: SimProgram, { onLog, onReport }: System
     async run(simulation) {
       const cluster = new Cluster(simulation, program, settingsOf(simulation.seed), onLog);
       const counts = await failingOnRejections(simulation, () => restore(cluster));
-      onReport({ virtualMs: simulation.nowMs, faults: [], ...counts });
+      onReport({ virtualMs: simulation.nowMs, faults: [], ...counts, inherited: 0 });
     },
   };
 }
@@ -99,6 +103,7 @@ async function run(cluster: Cluster): Promise<Clients> {
     await simulation.complete('the recovery', Infinity, admin.untilHealthy());
     cluster.excuses.recovered(admin.mayHaveLostPlainData);
     if (device) await simulation.complete('the check of all copies', CALLS_MS_MAX, device.checkCopies());
+    if (clients.raw) await simulation.complete('the check of raw objects', CALLS_MS_MAX, clients.raw.checkPresent());
     if (starts) await simulation.complete('a new program', CALLS_MS_MAX, starts);
   }
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());

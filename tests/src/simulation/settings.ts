@@ -8,6 +8,8 @@ const SMALL_DATA_BYTES = 4 * MIB;
 /** Lower seeds have neither, which makes them several times cheaper. */
 const REWRITES_FROM_SEED = 884_000;
 const DEVICES_FROM_SEED = 880_000;
+/** Lower seeds have no raw objects and no upgrades, and need no git history. */
+const RAW_OBJECTS_FROM_SEED = 900_000;
 const DEVICE_FAULTS = ['deadDevice', 'deviceErrors', 'deviceStall', 'missingDevice', 'staleDevice', 'evictedDevice'] as const;
 
 const WORKLOADS = [
@@ -58,6 +60,14 @@ export interface DeviceSettings {
   readonly isRepairInterrupted: boolean;
 }
 
+/** The servers begin on the previous release, and are upgraded one by one, each in a round of its own. */
+export interface UpgradeSettings {
+  /** How many are upgraded before the seed's other faults. The rest follow these. */
+  readonly serversFirst: number;
+  /** The clients that stay on the previous release. */
+  readonly previousClients: readonly string[];
+}
+
 /** What a seed chooses before its run begins. */
 export interface Settings {
   /** Of the pool at its creation. One more engine may join it later. */
@@ -91,6 +101,9 @@ export interface Settings {
   readonly hasWideFile: boolean;
   /** Without it, each server has one disk for both tiers. */
   readonly devices?: DeviceSettings;
+  /** The redundancy factor of a container of raw objects, if there is one. */
+  readonly rawFailures?: 1 | 2;
+  readonly upgrade?: UpgradeSettings;
   readonly env: Readonly<Record<string, string>>;
 }
 
@@ -113,7 +126,7 @@ export function settingsOf(seed: number): Settings {
     TIMESTAMPS: timestamps,
   };
   const dataBytes = (bytes: number): number => (theme === 'fullPool' ? SMALL_DATA_BYTES : bytes);
-  return withDevices(seed, {
+  const settings = withDevices(seed, {
     ...{ ranks, theme, ...extras, ...additionsOf(seed, ranks) },
     hasWideFile: extras.workloads.length <= WIDE_WORKLOADS_MAX,
     hasSpare: pick(false, false, true),
@@ -125,6 +138,16 @@ export function settingsOf(seed: number): Settings {
     durability: pick('write', 'close'),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)])),
   });
+  return withRawObjects(seed, settings);
+}
+
+function withRawObjects(seed: number, settings: Settings): Settings {
+  const random = seededRandom(seed ^ 0x4a30);
+  if (seed < RAW_OBJECTS_FROM_SEED || random.below(4) === 0) return settings;
+  const rawFailures = settings.ranks >= 4 && random.below(2) === 0 ? 2 : 1;
+  if (random.below(3) > 0) return { ...settings, rawFailures };
+  const serversFirst = random.below(serverNames(settings).length + 1);
+  return { ...settings, rawFailures, upgrade: { serversFirst, previousClients: random.below(2) === 0 ? ['client1'] : [] } };
 }
 
 function withDevices(seed: number, settings: Settings): Settings {
