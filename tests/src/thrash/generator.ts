@@ -39,10 +39,10 @@ const CONFIGURATIONS_MAX = 100_000;
 /** The same seed and coverage give the same plan. */
 export function generatePlan(seed: number, options: GeneratorOptions): Plan {
   const { providers, required = [], settings = [] } = options;
-  const random = seededRandom(seed);
+  const [random, additions] = [seededRandom(seed), seededRandom(seed ^ 0x4a30)];
   for (let tried = 0; tried < CONFIGURATIONS_MAX; tried++) {
     const system = (seed + tried) % SEEDS_PER_DISK_HOST === 0 ? diskConfigurationOf(random) : configurationOf(random, providers);
-    const configuration = { ...system, hasVersions: !options.lacksVersions && (seed + tried) % 2 === 1 };
+    const configuration = { ...withAdditions(additions, system), hasVersions: !options.lacksVersions && (seed + tried) % 2 === 1 };
     if (required.some((operation) => operation.applies?.(configuration) === false)) continue;
     if (!settings.every((setting) => settingsOf(configuration).includes(setting))) continue;
     return { seed, configuration, rounds: Array.from({ length: ROUNDS }, (_, i) => roundOf(random, configuration, i, options)) };
@@ -67,12 +67,24 @@ function configurationOf(random: Random, providers: readonly string[]): Configur
     deviceClass: isPoolOld || oneIn(3) ? 'file' : 'kdev',
     provider: pick(random, oneIn(3) ? providers : providers.slice(0, 1)),
     redundancy,
+    hasTwoParities: false,
     hasChecksums: !oneIn(3),
     isPoolSmall: oneIn(3),
     hasQuotas: oneIn(3),
     hasVersions: false,
     isPoolOld,
+    hasPreviousServers: false,
   };
+}
+
+/** Two parities need four ranks in the pool, and a rolling upgrade several servers, whose number has to be odd. */
+function withAdditions(random: Random, configuration: Configuration): Configuration {
+  const { hasDisks, redundancy, isPoolOld } = configuration;
+  if (hasDisks || redundancy === 'none') return configuration;
+  if (redundancy === 'parity' && random.below(2) === 0)
+    return { ...configuration, hasTwoParities: true, ranks: 4, hasServerPerRank: false, hasSpareRank: false };
+  if (isPoolOld || random.below(2) === 0) return configuration;
+  return { ...configuration, hasPreviousServers: true, ranks: 3, hasServerPerRank: true, hasSpareRank: false };
 }
 
 function diskConfigurationOf(random: Random): Configuration {
@@ -99,7 +111,9 @@ function roundOf(
   { coverage, required = [] }: GeneratorOptions,
 ): PlannedStep[] {
   const possible = OPERATIONS.filter((operation) => operation.applies?.(configuration) !== false);
-  const chosen = possible.filter((operation) => required.includes(operation) || (index === 0 && operation.isInFirstRound));
+  const chosen = possible.filter(
+    (operation) => required.includes(operation) || operation.isInEveryRound || (index === 0 && operation.isInFirstRound),
+  );
   const novelty = ({ name, isRisky }: Operation): number =>
     chosen.reduce((sum, other) => sum + (isRisky ? RISKY_WEIGHT : 1) / (1 + coverage.countOf(name, other.name)), 0);
   const choose = (among: readonly Operation[]): void => {

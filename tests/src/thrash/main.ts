@@ -45,13 +45,14 @@ async function run(plan: Plan, options: Options): Promise<RunResult> {
   const coverage = new Coverage();
   console.log(planText(plan));
   const result = await runPlan(plan, { ...options, coverage, signal, giveUp, endsAt: options.plan ? Infinity : endOf(options) });
-  const { violations, keptIn, calls } = result;
+  const { violations, keptIn, calls, inherited } = result;
   covered.add(coverage);
   results.push(result);
   const verdict = violations.length === 0 ? (signal.aborted ? 'was interrupted' : 'passed') : 'FAILED';
   console.log(
     `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${calls.succeeded} calls, ${calls.failed} errors`,
   );
+  if (inherited > 0) console.log(`  ${inherited} reads showed damage by the previous release`);
   for (const { property, message, foundAt } of firstOfEachKind(violations).slice(0, VIOLATIONS_SHOWN_MAX))
     console.log(`  ${property} at ${elapsed(foundAt)}: ${message}`);
   const checkout = options.checkout === WORKSPACE ? '' : ` --checkout ${options.checkout}`;

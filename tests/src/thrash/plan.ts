@@ -17,6 +17,8 @@ const CONFIGURATION = z.strictObject({
   deviceClass: z.enum(['file', 'kdev']),
   provider: z.string(),
   redundancy: z.enum(['none', 'replicas', 'parity']),
+  /** With `parity`: the containers tolerate two failures. */
+  hasTwoParities: z.boolean().default(false),
   hasChecksums: z.boolean(),
   isPoolSmall: z.boolean(),
   hasQuotas: z.boolean(),
@@ -24,6 +26,8 @@ const CONFIGURATION = z.strictObject({
   hasVersions: z.boolean().default(false),
   /** An earlier release has created the pool. */
   isPoolOld: z.boolean(),
+  /** The servers begin on the previous release, and each round upgrades one. */
+  hasPreviousServers: z.boolean().default(false),
 });
 
 const STEP = z.strictObject({

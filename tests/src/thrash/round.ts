@@ -52,6 +52,7 @@ export async function runRound(world: World, planned: readonly PlannedStep[], co
   await tidy(world);
   await world.attempt('s3', () => checkVersions(world));
   await checkData(world);
+  await world.raw.check();
   await checkService(world);
 }
 

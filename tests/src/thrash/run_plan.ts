@@ -13,7 +13,7 @@ import { Violation } from './model/violation.js';
 import { operationNamed } from './operations/index.js';
 import type { Plan } from './plan.js';
 import { runRound } from './round.js';
-import { earlierRelease } from './system/cluster.js';
+import { earlierRelease, previousRelease } from './system/cluster.js';
 import { releaseBelow, requireSpace } from './system/host.js';
 import { World } from './world.js';
 
@@ -37,6 +37,8 @@ export interface RunResult {
   readonly plan: Plan;
   readonly violations: readonly Violation[];
   readonly calls: World['calls'];
+  /** Reads of raw objects whose difference from the model the previous release may have caused. */
+  readonly inherited: number;
   /** The plan and the logs of a failure. */
   readonly keptIn: string | undefined;
 }
@@ -46,6 +48,7 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
   requireSpace(tmpdir(), whole.configuration.ranks);
   // Within the start, a slow build would count as a hang of the system.
   if (whole.configuration.isPoolOld) await earlierRelease();
+  if (whole.configuration.hasPreviousServers) await previousRelease();
   const world = new World(mkdtempSync(join(tmpdir(), 'daos-thrash-')), checkout, whole.configuration);
   const plan: Plan = { ...whole, rounds: [] };
   const interrupted = once(signal, 'abort');
@@ -67,12 +70,14 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
   try {
     await phase('the start', async () => {
       await world.start(whole.rounds.flat().some(({ operation }) => operationNamed(operation).fillsDisk));
+      await world.raw.start(whole.seed);
       await checkData(world);
     });
     for (const round of whole.rounds) {
       if (!goesOn() || (plan.rounds.length > 0 && Date.now() > endsAt)) break;
       await phase(`round ${plan.rounds.push(round)}`, () => runRound(world, round, coverage));
     }
+    if (goesOn() && world.raw.exists) await phase('the aggregation of raw objects', () => world.raw.checkAggregated());
     if (goesOn() && world.violations.length === 0) await phase('the deletion of all data', () => checkSpaceReturns(world));
   } catch (error) {
     giveUp(error);
@@ -87,7 +92,7 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
     );
   }
   await remove(world).catch(giveUp);
-  return { plan, violations, calls: world.calls, keptIn };
+  return { plan, violations, calls: world.calls, inherited: world.raw.inherited, keptIn };
 }
 
 async function remove(world: World): Promise<void> {

@@ -10,6 +10,7 @@ import type { Access, Place } from './access/access.js';
 import { CommandAccess } from './access/command_access.js';
 import { MountAccess } from './access/mount_access.js';
 import { ProgramAccess } from './access/program_access.js';
+import { RawAccess } from './access/raw_access.js';
 import { S3Access } from './access/s3_access.js';
 import { Conditions, NO_SPACE } from './model/conditions.js';
 import { Contents } from './model/contents.js';
@@ -18,6 +19,7 @@ import type { Snapshot } from './model/snapshots.js';
 import { Versions } from './model/versions.js';
 import { Violation } from './model/violation.js';
 import type { Configuration } from './plan.js';
+import { Cluster } from './system/cluster.js';
 import { DiskHost } from './system/disk_host.js';
 import { Interrupted } from './system/programs.js';
 import { Servers, type Device } from './system/servers.js';
@@ -35,6 +37,7 @@ export class World {
   readonly library: ProgramAccess;
   readonly s3: S3Access;
   readonly fileCommands: CommandAccess;
+  readonly raw = new RawAccess(this);
   readonly conditions = new Conditions(this.nowMs);
   readonly versions = new Versions(this.nowMs);
   readonly violations: Violation[] = [];
@@ -75,6 +78,11 @@ export class World {
 
   get host(): DiskHost {
     assert(this.servers.deployment instanceof DiskHost, 'the configuration has disks');
+    return this.servers.deployment;
+  }
+
+  get cluster(): Cluster {
+    assert(this.servers.deployment instanceof Cluster, 'the configuration has no disks');
     return this.servers.deployment;
   }
 

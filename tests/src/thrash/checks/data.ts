@@ -1,5 +1,6 @@
 import { errorMessage } from '@daos/gurt';
 
+import { RAW_LABEL } from '../../raw/raw_objects.js';
 import { Contents } from '../model/contents.js';
 import { HOT_FILES } from '../model/files.js';
 import { expectSame } from '../model/snapshots.js';
@@ -44,7 +45,7 @@ export async function checkService(world: World): Promise<void> {
 export async function tidy(world: World): Promise<void> {
   const { pool, standby } = world;
   world.snapshots = world.snapshots.filter((one, i, all) => one === standby || i >= all.length - SNAPSHOTS_MAX);
-  const kept = ['home', 's3_keys', ...(standby ? ['standby'] : [])];
+  const kept = ['home', 's3_keys', ...(standby ? ['standby'] : []), ...(world.raw.exists ? [RAW_LABEL] : [])];
   for (const { uuid, label = '' } of await pool.contList()) if (!kept.includes(label)) await pool.contDestroy(uuid, { force: true });
   await world.withHome(async (home) => {
     const epochs = await Promise.all(world.snapshots.map(({ name }) => home.findSnapshot(name)));

@@ -4,6 +4,7 @@ import { replaceDisk } from './administrator/replace_disk.js';
 import { resize } from './administrator/resize.js';
 import { restartRank } from './administrator/restart_rank.js';
 import { upgrade } from './administrator/upgrade.js';
+import { upgradeServer } from './administrator/upgrade_server.js';
 import { diskChanges } from './disks/changes.js';
 import { diskLosses } from './disks/losses.js';
 import { deviceFaults } from './faults/devices.js';
@@ -22,12 +23,13 @@ import { dataSet } from './users/data_set.js';
 import { interfaces } from './users/interfaces.js';
 import { lock } from './users/lock.js';
 import { openFile } from './users/open_file.js';
+import { rawObjects } from './users/raw_objects.js';
 import { versions } from './users/versions.js';
 
 export const OPERATIONS: readonly Operation[] = [
-  ...[...interfaces, openFile, lock, dataSet, versions],
+  ...[...interfaces, openFile, lock, dataSet, versions, rawObjects],
   ...[snapshot, rollback, increment, clone],
-  ...[resize, ...[extend, drain, exclude, upgrade, replaceDisk, restartRank].map(ofCluster)],
+  ...[resize, ...[extend, drain, exclude, upgrade, upgradeServer, replaceDisk, restartRank].map(ofCluster)],
   ...[...processFaults, killHost, ...[...deviceFaults, fullDisk].map(ofCluster), fullPool, tightQuota],
   ...[...diskLosses, ...diskChanges, diskFills, hungGateway],
 ];

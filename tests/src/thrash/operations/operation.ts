@@ -16,6 +16,7 @@ export interface Operation {
   /** It replaces stored data, so a fault near it loses some. Plans have it more often. */
   readonly isRisky?: boolean;
   readonly isInFirstRound?: boolean;
+  readonly isInEveryRound?: boolean;
   readonly applies?: (configuration: Configuration) => boolean;
   /** Its errors are violations, unless a condition explains them. */
   readonly run: (world: World, step: Step) => Promise<unknown>;

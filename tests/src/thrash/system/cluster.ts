@@ -5,7 +5,7 @@ import { LocalSystem } from '@daos/local-app';
 
 import { ENGINE_ENV, FAST_DETECTION } from '../../engine_env.js';
 import type { Daemon } from '../../local/local_service.js';
-import { oldCheckout } from '../../old_checkout.js';
+import { PREVIOUS_RELEASE, oldCheckout } from '../../old_checkout.js';
 import { CRASH } from '../model/conditions.js';
 import type { Configuration } from '../plan.js';
 import type { Deployment } from './deployment.js';
@@ -24,9 +24,27 @@ export function earlierRelease(): Promise<string> {
   return oldCheckout(EARLIER_RELEASE, { isBundled: true });
 }
 
+/** The checkout that the servers of `hasPreviousServers` begin with; it is built likewise. */
+export function previousRelease(): Promise<string> {
+  return oldCheckout(PREVIOUS_RELEASE, { isBundled: true });
+}
+
+/** A system in which some servers run the programs of another checkout. */
+class MixedSystem extends LocalSystem {
+  /** By server. */
+  readonly otherCheckouts = new Map<number, string>();
+
+  override program(app: string, name: string, ...args: string[]): [string, ...string[]] {
+    const [, checkout] = [...this.otherCheckouts].find(([server]) => args.includes(this.folder.serverConfig(server))) ?? [];
+    return checkout === undefined ? super.program(app, name, ...args) : [join(programsOf(checkout), name), ...args];
+  }
+}
+
 /** Servers whose ranks and devices an administrator manages with `dmg`. */
 export class Cluster implements Deployment {
-  private readonly local: LocalSystem;
+  private readonly local: MixedSystem;
+  /** The one that is down for its upgrade. */
+  private upgrading: number | undefined;
   private earlier: LocalSystem | undefined;
 
   constructor(
@@ -41,7 +59,8 @@ export class Cluster implements Deployment {
 
   async start(hasOwnFileSystems: boolean): Promise<void> {
     const { local, programs } = this;
-    const { ranks, targets, hasSpareRank, isPoolOld, isPoolSmall } = this.configuration;
+    const { ranks, targets, hasSpareRank, isPoolOld, isPoolSmall, hasPreviousServers } = this.configuration;
+    if (hasPreviousServers) for (let i = 0; i < ranks; i++) local.otherCheckouts.set(i, await previousRelease());
     if (hasOwnFileSystems) for (let i = 0; i < ranks; i++) this.disks.mountFileSystem(local.folder.engineStorage(i));
     if (isPoolOld) this.earlier = this.systemOf(await earlierRelease(), undefined);
     await (this.earlier ?? local).start();
@@ -60,6 +79,25 @@ export class Cluster implements Deployment {
     void local.unexpectedExit();
   }
 
+  get previousServers(): number[] {
+    return [...this.local.otherCheckouts.keys()];
+  }
+
+  get hasPreviousServer(): boolean {
+    return this.previousServers.length > 0;
+  }
+
+  /** As `systemctl restart` after the installation of this release. */
+  async upgradeServer(index: number, whileDown: () => Promise<void>): Promise<void> {
+    const { local } = this;
+    this.upgrading = index;
+    await local.stopServer(index);
+    local.otherCheckouts.delete(index);
+    await whileDown();
+    this.upgrading = undefined;
+    local.startServer(index);
+  }
+
   daemons(): Daemon[] {
     const engines = this.local.enginePids().map((pid) => ({ name: 'daos_engine', pid }));
     return [...engines, ...this.local.processes().filter(({ isRunning }) => isRunning)];
@@ -72,7 +110,7 @@ export class Cluster implements Deployment {
   async restartDead(): Promise<void> {
     const servers = this.local.processes().filter(({ name }) => name.startsWith('daos_server'));
     for (const [index, server] of servers.entries()) {
-      if (server.isRunning) continue;
+      if (server.isRunning || index === this.upgrading) continue;
       this.programs.logEnd(await server.describeEnd());
       this.local.startServer(index);
     }
@@ -85,13 +123,13 @@ export class Cluster implements Deployment {
     }
   }
 
-  private systemOf(checkout: string, provider: string | undefined): LocalSystem {
+  private systemOf(checkout: string, provider: string | undefined): MixedSystem {
     const { ranks, targets, hasServerPerRank, isPoolOld } = this.configuration;
     const status = (): object => {
       const processes = this.local.processes().map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null }));
       return { state: 'running', pid: process.pid, addresses: {}, processes };
     };
-    return new LocalSystem({
+    return new MixedSystem({
       dir: this.dir,
       programsDir: programsOf(checkout),
       ...(hasServerPerRank ? { servers: ranks } : { engines: ranks }),
@@ -107,7 +145,8 @@ export class Cluster implements Deployment {
   }
 }
 
-function containerOptions({ redundancy, hasChecksums }: Configuration): string {
-  const properties = `--properties=rd_lvl:rank,rd_fac:${redundancy === 'none' ? 0 : 1},cksum:${hasChecksums ? 'crc32' : 'off'}`;
-  return redundancy === 'none' ? properties : `${properties} --file-oclass=${redundancy === 'parity' ? 'EC_2P1GX' : 'RP_2GX'}`;
+function containerOptions({ redundancy, hasTwoParities, hasChecksums }: Configuration): string {
+  const failures = redundancy === 'none' ? 0 : hasTwoParities ? 2 : 1;
+  const properties = `--properties=rd_lvl:rank,rd_fac:${failures},cksum:${hasChecksums ? 'crc32' : 'off'}`;
+  return redundancy === 'none' ? properties : `${properties} --file-oclass=${redundancy === 'parity' ? `EC_2P${failures}GX` : 'RP_2GX'}`;
 }
