@@ -8,8 +8,11 @@ const SMALL_DATA_BYTES = 4 * MIB;
 /** Lower seeds have neither, which makes them several times cheaper. */
 const REWRITES_FROM_SEED = 884_000;
 const DEVICES_FROM_SEED = 880_000;
-/** Lower seeds have no raw objects and no upgrades, and need no git history. */
-const RAW_OBJECTS_FROM_SEED = 900_000;
+/** Other seeds have no raw objects and no upgrades, and need no git history. Those of the first range have no devices or rewrites. */
+const RAW_OBJECT_SEEDS = [
+  { from: 800_000, until: DEVICES_FROM_SEED },
+  { from: 900_000, until: Infinity },
+];
 const DEVICE_FAULTS = ['deadDevice', 'deviceErrors', 'deviceStall', 'missingDevice', 'staleDevice', 'evictedDevice'] as const;
 
 const WORKLOADS = [
@@ -143,7 +146,7 @@ export function settingsOf(seed: number): Settings {
 
 function withRawObjects(seed: number, settings: Settings): Settings {
   const random = seededRandom(seed ^ 0x4a30);
-  if (seed < RAW_OBJECTS_FROM_SEED || random.below(4) === 0) return settings;
+  if (!RAW_OBJECT_SEEDS.some(({ from, until }) => from <= seed && seed < until) || random.below(4) === 0) return settings;
   const rawFailures = settings.ranks >= 4 && random.below(2) === 0 ? 2 : 1;
   if (random.below(3) > 0) return { ...settings, rawFailures };
   const serversFirst = random.below(serverNames(settings).length + 1);
