@@ -38,6 +38,11 @@ class MixedSystem extends LocalSystem {
     const [, checkout] = [...this.otherCheckouts].find(([server]) => args.includes(this.folder.serverConfig(server))) ?? [];
     return checkout === undefined ? super.program(app, name, ...args) : [join(programsOf(checkout), name), ...args];
   }
+
+  /** `Cluster.start` creates it, after any offline upgrade: this client refuses servers before the previous release. */
+  protected override createDefaultContainer(): Promise<void> {
+    return Promise.resolve();
+  }
 }
 
 /** Servers whose ranks and devices an administrator manages with `dmg`. */
@@ -67,7 +72,6 @@ export class Cluster implements Deployment {
     const sizes = `--scm-size=${targets * POOL_MIB.metadata}MiB --nvme-size=${targets * POOL_MIB[isPoolSmall ? 'small' : 'large']}MiB`;
     await programs.run('dmg pool destroy --force --recursive tank');
     await programs.run(`dmg pool create tank ${sizes}${hasSpareRank ? ` --ranks=0-${ranks - 2}` : ''}`);
-    await programs.run(`daos container create tank home --type=POSIX ${containerOptions(this.configuration)}`);
     if (this.earlier) {
       await this.earlier.stop();
       const { logDir } = local.folder;
@@ -75,6 +79,7 @@ export class Cluster implements Deployment {
       for (const slot of this.disks.slots.flat()) slot.relink();
       await local.start();
     }
+    await programs.run(`daos container create tank home --type=POSIX ${containerOptions(this.configuration)}`);
     // from now on, it restarts a killed agent
     void local.unexpectedExit();
   }
