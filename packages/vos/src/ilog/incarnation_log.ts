@@ -243,7 +243,8 @@ export class IncarnationLog {
       }
       if (epoch > out.uncommitted) out.uncommitted = 0n;
       if (punched > 0) {
-        out.punch = new PunchMark(epoch, punched);
+        // the same transaction may have punched a level above later
+        if (!out.punch.hides(epoch, punched)) out.punch = new PunchMark(epoch, punched);
         if (!endsWithPunch({ updateMinor: updated, punchMinor: punched })) {
           out.create = epoch;
           out.createMinor = updated;

@@ -83,7 +83,8 @@ function stateAt(log: IncarnationLog, epoch: Epoch, above: PunchMark): { readonl
     if (entry.epoch > epoch) continue;
     if (above.hides(entry.epoch, Math.max(entry.updateMinor, entry.punchMinor))) break;
     exists ||= !endsWithPunch(entry) && (entry.owner === 0 || entry.epoch === epoch);
-    if (entry.punchMinor > 0) return { exists, punch: new PunchMark(entry.epoch, entry.punchMinor) };
+    if (entry.punchMinor > 0 && !above.hides(entry.epoch, entry.punchMinor))
+      return { exists, punch: new PunchMark(entry.epoch, entry.punchMinor) };
   }
   return { exists, punch: above };
 }

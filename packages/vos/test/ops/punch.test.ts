@@ -1,9 +1,9 @@
-import { Cond, EPOCH_MAX, QueryFlag, type Recx } from '@daos/common';
+import { Cond, EPOCH_MAX, QueryFlag, uuidGenerate, type Recx } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 import { itLong, seedsOf } from '@daos/gurt/testing';
 
 import type { ContainerHandle } from '../../src/container.js';
-import { VosIterFlag, VosIterType, vosIterate, type VosContainer, type VosIterEntry } from '../../src/index.js';
+import { DtxHandle, VosIterFlag, VosIterType, vosIterate, type VosContainer, type VosIterEntry } from '../../src/index.js';
 import { HASHED, NEWEST, TestObject, TestPool, array, bytes, single, unitOid } from '../fixture.js';
 
 const d = bytes('d');
@@ -312,5 +312,21 @@ describe('conditions', () => {
     expect(refused).toHaveLength(MANY_OBJECTS);
     expect(refused[0]).toEqual(missing);
     expect(refused.at(-1)).toEqual(missing);
+  });
+});
+
+describe('a transaction that is not resolved', () => {
+  it('hides a write between the punch of its akey and that of its dkey', async () => {
+    const where = { oid: object.oid, flavours: HASHED, epoch: 5n, flags: 0, dkey: d };
+    const id = { uuid: uuidGenerate(), hlc: 5n };
+    const handle = new DtxHandle({ id, epoch: 5n, modificationCount: 4 });
+    const write = (idx: number) => container.update({ ...where, iods: [array(a, 1, [idx, 1n])], values: [bytes('x')] }, handle);
+    await container.punch({ ...where, akeys: [a] }, handle);
+    await write(0);
+    await container.punch(where, handle);
+    await write(1);
+    await container.dtxCommit([id]);
+    const [found] = await container.fetch({ ...where, iods: [array(a, 1, [0, 2n])] });
+    expect(found?.pieces.map(({ recx }) => recx.idx)).toEqual([1n]);
   });
 });
