@@ -84,8 +84,16 @@ function isOutdated(shard: ReturningShard, key: Uint8Array, own: DkeyHistory, cu
   return hasMissed(member(own), member(current), shard, BigInt(shard.cellRecords));
 }
 
-/** A dkey may continue in the next part, which then begins with its heads again. */
+/** An export also names dkeys that clients have written only since the range. Without them, every scan finds the same. */
 async function* dkeysOf(read: ReadOutline, epr: EpochRange, dkeys?: readonly Uint8Array[]): AsyncGenerator<DkeyOutline> {
+  for await (const outline of exportedDkeys(read, epr, dkeys)) {
+    const { dkey, akeys } = outline.history;
+    if (dkey.length > 0 || akeys.some(({ marks, versions }) => marks.length + versions.length > 0)) yield outline;
+  }
+}
+
+/** A dkey may continue in the next part, which then begins with its heads again. */
+async function* exportedDkeys(read: ReadOutline, epr: EpochRange, dkeys: readonly Uint8Array[] | undefined): AsyncGenerator<DkeyOutline> {
   let object: VosHistoryRow | undefined;
   let last: { readonly key: Uint8Array; readonly rows: VosHistoryRow[] } | undefined;
   let anchor: Uint8Array | undefined;
