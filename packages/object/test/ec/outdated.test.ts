@@ -2,6 +2,7 @@ import { IodType } from '@daos/common';
 import { vosShardExport, type VosContainer } from '@daos/vos';
 
 import { outdatedDkeys } from '../../src/ds/ec/restore/outdated.js';
+import type { ReadOutline } from '../../src/ds/ec/restore/outlines.js';
 import { EcSystem } from './ec_system.js';
 
 const EPOCH = 10n;
@@ -10,6 +11,23 @@ describe('the comparison of a returning shard with its stand-in', () => {
   let system: EcSystem;
   beforeAll(async () => void (system = await EcSystem.start(2)));
   afterAll(() => system.stop());
+
+  it.each([
+    [100, []],
+    [9000, ['d']],
+  ])('compares a dkey of %i equal extents only within its limit', async (count, replaced) => {
+    const { oid, flavours } = system.open('EC_2P1G1', 2);
+    const unit = { oid, shard: 0, layoutVersion: 0 };
+    const { container } = system.targets.at(0);
+    const recxs = Array.from({ length: count }, (_, i) => ({ idx: BigInt(2 * i), nr: 1n }));
+    const iods = [{ akey: Buffer.from('a'), type: IodType.ARRAY, size: 1, recxs }];
+    await container.update({ oid: unit, flavours, epoch: 1n, flags: 0, dkey: Buffer.from('d'), iods, values: [Buffer.alloc(count)] });
+    const own: ReadOutline = (request) => vosShardExport(container, { ...request, oid: unit, flavours });
+    const found: string[] = [];
+    for await (const dkeys of outdatedDkeys({ unit, cellRecords: 2, snapshots: [], aggregatedTo: 0n, epoch: EPOCH, own, current: own }))
+      found.push(...dkeys.map((dkey) => Buffer.from(dkey).toString()));
+    expect(found).toEqual(replaced);
+  });
 
   it.each([
     ['another dkey before the stand-in is read', 'new', 1],

@@ -73,16 +73,22 @@ export class Member {
   }
 
   private claimsOf(name: string, versions: readonly VosVersion[]): Claim[] {
-    const byEpoch = groupBy(
-      versions.toSorted((a, b) => b.minor - a.minor),
-      ({ epoch }) => epoch,
-    );
+    const singles = new Map(versions.map((version) => [version.epoch, version]));
     return [...(this.settled.akeys.get(name)?.layers ?? [])].flatMap(([epoch, { pieces, single }]) => {
-      const stored = single
-        ? [{ ...SINGLE_RUN, size: single.size, bytes: NO_BYTES, isDamaged: single.isDamaged === true, form: undefined }]
+      const stored: readonly Piece[] = single
+        ? [
+            {
+              ...SINGLE_RUN,
+              size: single.size,
+              bytes: NO_BYTES,
+              isDamaged: single.isDamaged === true,
+              form: undefined,
+              version: singles.get(epoch) as VosVersion,
+            },
+          ]
         : pieces;
       return stored.flatMap((piece) => {
-        const version = byEpoch.get(epoch)?.find(({ recx }) => !recx || overlaps(recx, piece)) as VosVersion;
+        const version = piece.version as VosVersion;
         const isDerived = !single && version.minor === (this.coded ? MINOR_RESTATED : MINOR_MAX);
         const claim = { ...piece, member: this, epoch, lane: 0, isCoded: single?.wholeSize !== undefined, isDerived, version };
         return single || !this.coded ? [claim] : this.inLanes(claim, this.coded);

@@ -40,7 +40,7 @@ export class DkeyReader {
   /** So many epochs as there is room for. */
   private async readFrom(wanted: EpochRange): Promise<{ readonly histories: readonly DkeyHistory[]; readonly end: Epoch }> {
     let range = wanted;
-    let found = await this.readRange(range, this.detail.isOutline ? Infinity : HISTORY_BYTES_MAX);
+    let found = await this.readRange(range, HISTORY_BYTES_MAX);
     for (let tries = 0; !found.isWhole; tries++) {
       const smaller = smallerRange(range, found.epochs, tries);
       range = smaller ?? range;

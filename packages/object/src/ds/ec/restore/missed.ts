@@ -13,25 +13,44 @@ export interface ReadableEpochs {
   readonly epoch: Epoch;
 }
 
+/** Records and log entries that are visited for one dkey, over all snapshots. Beyond that, a copy of the dkey costs less. */
+const VISITS_MAX = 65_536;
+
 /**
  * Whether a shard's own history of a dkey lacks something of its current one. The two need not be equal: each shard aggregates in its own
  * time, and a reconstruction cuts records differently. So it compares what reads, degraded ones included, would find.
  */
 export function hasMissed(own: Member, current: Member, readable: ReadableEpochs, cellRecords: bigint): boolean {
-  const views = [...readable.snapshots.filter((snapshot) => snapshot < readable.epoch), readable.epoch];
+  const epochs = [own, current].flatMap(epochsOf).sort((a, b) => (a < b ? -1 : Number(a > b)));
+  const views = distinctViews(epochs, [...readable.snapshots.filter((snapshot) => snapshot < readable.epoch), readable.epoch]);
+  if (views.length * epochs.length > VISITS_MAX) return true;
   const isDkeyAt = ({ settled: { object, dkey } }: Member, view: Epoch): boolean => existsAt([object, dkey], view);
   // A data shard has the dkey only if one of its own cells was written.
   if (views.some((view) => isDkeyAt(own, view) && !isDkeyAt(current, view))) return true;
   return [...new Set([...own.claims.keys(), ...current.claims.keys()])].some((name) => {
     const [mine, theirs] = [new Akey(own, name), new Akey(current, name)];
-    const changes = [...mine.changes, ...theirs.changes];
-    const distinct = new Map(views.map((view) => [newest(changes, view), view]));
     const differs = (view: Epoch): boolean => {
       const [has, needs] = [mine.visibleAt(view), theirs.visibleAt(view)];
       if (mine.existsAt(view) !== theirs.existsAt(view) || has.some(({ isDamaged }) => isDamaged)) return true;
       return signatureOf(has) !== signatureOf(needs) || !mine.hasCells(theirs.cellsAt(view, cellRecords), cellRecords);
     };
-    return [...distinct.values()].some(differs) || mine.lacksChangesAbove(readable.aggregatedTo, theirs);
+    return views.some(differs) || mine.lacksChangesAbove(readable.aggregatedTo, theirs);
+  });
+}
+
+/** Of each record and log entry. */
+function epochsOf({ claims, settled: { object, dkey, akeys } }: Member): Epoch[] {
+  const logs = [object, dkey, ...[...akeys.values()].map(({ events }) => events)];
+  return [...[...claims.values()].flat().map(({ epoch }) => epoch), ...logs.flatMap((events) => [...events.keys()])];
+}
+
+/** The views that show something else than the one before. Both lists ascend. */
+function distinctViews(epochs: readonly Epoch[], views: readonly Epoch[]): Epoch[] {
+  let at = 0;
+  return views.filter((view) => {
+    const from = at;
+    while (at < epochs.length && (epochs[at] as Epoch) <= view) at++;
+    return at > from;
   });
 }
 
@@ -47,10 +66,6 @@ class Akey {
     this.levels = [object, dkey, akeys.get(name)?.events];
     this.writes = ascending(this.claims.map(({ epoch }) => epoch));
     this.punches = ascending(this.levels.flatMap(punchEpochs));
-  }
-
-  get changes(): Epoch[] {
-    return [...this.writes, ...this.levels.flatMap((events) => [...(events?.keys() ?? [])])];
   }
 
   existsAt(view: Epoch): boolean {
@@ -79,7 +94,9 @@ class Akey {
   lacksChangesAbove(floor: Epoch, current: Akey): boolean {
     const own = new Set([...this.writes, ...this.punches]);
     const isMissing = (epoch: Epoch): boolean => epoch > floor && !own.has(epoch);
+    let visits = 0;
     const wouldHide = (punch: Epoch, hole?: Claim): boolean =>
+      (visits += this.claims.length + this.punches.length) > VISITS_MAX ||
       this.unpunchedAt(punch).some((claim) => claim.size > 0 && (!hole || (hole.lane === claim.lane && overlaps(hole, claim))));
     return (
       current.claims.some((claim) => isMissing(claim.epoch) && (claim.size > 0 || wouldHide(claim.epoch, claim))) ||

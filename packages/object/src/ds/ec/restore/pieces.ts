@@ -1,4 +1,5 @@
 import type { Recx } from '@daos/common';
+import type { VosVersion } from '@daos/vos';
 import { MINOR_HOLE, MINOR_RESTATED, MINOR_WRITE } from '@daos/vos/internal';
 
 /** Records that lie one behind the other. */
@@ -20,6 +21,8 @@ export interface Piece extends Run {
   readonly form: ChecksumForm | undefined;
   /** Encoding has made it of earlier writes. */
   readonly isRestated?: boolean;
+  /** The stored record that it is a part of. */
+  readonly version?: VosVersion;
 }
 
 /** Its place within its epoch. */

@@ -103,7 +103,7 @@ function layerOf(versions: readonly VosVersion[]): Layer {
   for (const version of versions) {
     const { recx, size, data: bytes, checksums: form, minor } = version;
     if (!recx) throw new DaosError('MISC', 'found a single value in an array');
-    const piece = { ...recx, size, bytes, isDamaged: isDamaged(version), form, isRestated: minor === MINOR_RESTATED };
+    const piece = { ...recx, size, bytes, isDamaged: isDamaged(version), form, isRestated: minor === MINOR_RESTATED, version };
     const same = byMinor.get(minor);
     if (same) same.push(piece);
     else byMinor.set(minor, [piece]);
