@@ -64,21 +64,25 @@ export interface Exploration {
   readonly schedules: readonly Schedules[];
   /** Each rebuild is of one cell, in every rotation. Otherwise also of as many as the class can lose. */
   readonly losesOne?: boolean;
+  /** Only the sequences that begin with it. */
+  readonly first?: Operation;
 }
 
 /**
  * Runs all histories of a length with a snapshot at each point. Those that leave the same in all shards are one history to everything
  * that follows, so only the first of them goes through the other schedules.
  */
-export async function explore(explorer: Explorer, { operations, length, schedules, losesOne = false }: Exploration): Promise<void> {
-  const all = [...historiesOf(operations, length)];
+export async function explore(explorer: Explorer, exploration: Exploration): Promise<void> {
+  const { operations, length, schedules, losesOne = false, first } = exploration;
+  const all = [...historiesOf(operations, length)].filter((history) => !first || history[0]?.[0] === first);
   const { width, subsets } = explorer;
   const counts = losesOne ? [1] : [...new Set([1, width - (subsets[0]?.length ?? 0)])];
   const losses = counts.flatMap((count) => subsetsOf(width, count));
   for (let transactions = 1; transactions <= length; transactions++) {
     const histories = all.filter((history) => history.length === transactions);
     const outcomes = await explorer.run(casesOf(histories, [[]]), afterEach(transactions, 'snapshot'));
-    const distinct = [...new Map(outcomes.map((outcome, i) => [outcome, histories[i] as History])).values()];
+    const kind = `${schedules.map(({ name }) => name).join()} ${losesOne}`;
+    const distinct = histories.filter((_, i) => explorer.isNew(`${kind} ${outcomes[i]}`));
     for (const events of schedules.flatMap((some) => some(transactions))) {
       await explorer.run(casesOf(distinct, events.flat().includes('leave') ? losses : [[]]), events);
     }
@@ -101,12 +105,13 @@ export function exploreAll(className: string): void {
     { operations: BASIC_OPERATIONS, length: 3, schedules: [RETURNING] },
     { operations: BASIC_OPERATIONS, length: 4, schedules: [AT_EVERY_POINT], losesOne: true },
   ];
-  it.each(explorations)(
-    `${className} reads like the model after every sequence of $length of $operations.length operations`,
+  const parts = explorations.flatMap((all): Exploration[] => (all.length < 3 ? [all] : all.operations.map((first) => ({ ...all, first }))));
+  it.each(parts)(
+    `${className} reads like the model after every sequence of $length of $operations.length operations (part %#)`,
     async (exploration) => {
       await explore(explorer, exploration);
       expect(explorer.counts.copiedValues).toBeGreaterThan(0);
     },
-    60 * 60_000,
+    15 * 60_000,
   );
 }
