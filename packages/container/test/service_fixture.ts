@@ -74,6 +74,7 @@ export class FakeTargets implements ContServiceHost {
 
   quiesce: ContServiceHost['quiesce'] = () => Promise.resolve();
   discard: ContServiceHost['discard'] = () => Promise.resolve(true);
+  faultyTargets: ContServiceHost['faultyTargets'] = () => Promise.resolve([]);
 
   async rewriteChanging(): Promise<void> {
     this.fail();

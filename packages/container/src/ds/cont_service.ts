@@ -98,6 +98,8 @@ export interface ContServiceHost {
   quiesce(target: PoolTarget, pool: Uuid, container: Uuid): Promise<void>;
   /** See CONT_TGT_DISCARD. */
   discard(target: PoolTarget, pool: Uuid, container: Uuid, range: EpochRange): Promise<boolean>;
+  /** Those of the targets whose device is faulty. Throws if a rank does not reply. */
+  faultyTargets(targets: readonly PoolTarget[]): Promise<PoolTarget[]>;
   /** Tells whether the container may have lost data; ranks that cannot be reached learn it with the next open. */
   statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void>;
   /** Tells the targets of the ranks; those that cannot be reached find out when the container is written to again. */
@@ -170,6 +172,10 @@ export class ContService implements PoolServiceExtension {
 
   targetsPrepared(targets: readonly PoolTarget[]): Promise<void> {
     return this.undos.catchUp(targets);
+  }
+
+  rebuildPrepared(signal: AbortSignal): Promise<Epoch> {
+    return this.undos.beforeCopying(signal);
   }
 
   private startRedundancyCheck(): void {

@@ -2,6 +2,7 @@ import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
 import { DaosError, Retry, pause, type Epoch, type EpochRange, type PoolTarget, type RetryClock, type Uuid } from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 import type { PoolSystem } from '@daos/pool/ds';
+import { deviceUnder, faultyDevicesOf } from '@daos/pool/internal';
 
 import {
   CONT_TGT_CLOSE,
@@ -67,6 +68,11 @@ export class ContRanks implements ContServiceHost {
 
   async discard({ rank, index: target }: PoolTarget, pool: Uuid, container: Uuid, range: EpochRange): Promise<boolean> {
     return (await this.one(rank, CONT_TGT_DISCARD, { pool, container, target, ...range }).catch(undoFailure(rank))).isDone;
+  }
+
+  async faultyTargets(targets: readonly PoolTarget[]): Promise<PoolTarget[]> {
+    const devices = await faultyDevicesOf(this.system, [...new Set(targets.map(({ rank }) => rank))]);
+    return targets.filter((target) => deviceUnder(devices, target));
   }
 
   async statusChanged(ranks: readonly number[], pool: Uuid, container: Uuid, isUnclean: boolean): Promise<void> {

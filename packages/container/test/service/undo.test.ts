@@ -84,6 +84,28 @@ describe('aborting a rewrite', () => {
     expect(discards).toEqual([[1, first]]);
   });
 
+  it('is repeated before a rebuild copies, which goes on without a faulty target but not without a failing one', async () => {
+    const stable = await begin();
+    const { discard } = fixture.targets;
+    fixture.targets.discard = (target, ...rest) => (target.id === 1 ? Promise.reject(new DaosError('NVME_IO')) : discard(target, ...rest));
+    expect(await abort(stable)).toMatchObject({ isPending: true });
+    const run = new AbortController();
+    const refused = fixture.poolService.rebuildPrepared(run.signal);
+    discards = [];
+    await until(() => discards.length >= 3);
+    run.abort();
+    await expect(refused).rejects.toMatchObject({ der: 'CANCELED' });
+
+    fixture.targets.faultyTargets = async (targets) => targets.filter(({ id }) => id === 1);
+    expect(await fixture.poolService.rebuildPrepared(new AbortController().signal)).toBeGreaterThan(stable);
+    expect(await rewrite()).toMatchObject({ stable });
+
+    fixture.targets.discard = discard;
+    fixture.targets.faultyTargets = async () => [];
+    await until(async () => !(await rewrite()));
+    expect(discards).toContainEqual([1, stable]);
+  });
+
   it('reads the records of 0.7.0', async () => {
     const { container } = owner;
     const [path, attrs] = [contPath(container), rdbStringKey('undo_attrs_v1')];

@@ -5,7 +5,7 @@ import type { Xstream } from '@daos/engine';
 import type { PoolRollback, RollbackOptions } from './restore/restores.js';
 import { POOL_SYSTEM } from './system.js';
 
-export { faultyDevicesOf } from './faults/faulty_devices.js';
+export { deviceUnder, faultyDevicesOf } from './faults/faulty_devices.js';
 export { DISK_FULL } from './faults/target_report.js';
 export { dsPoolSvcMap, dsPoolSvcOmit } from './membership/client.js';
 export { checkHasPlaces } from './membership/map_plan.js';

@@ -32,6 +32,9 @@ export interface AbortRequest {
  * 3. The targets discard the range, and the attributes get their earlier values.
  * 4. One commit ends the rewrite, and records the range for the excluded targets. They discard it before their reintegration, and do
  *    not aggregate until then (`aggregationHistory`).
+ *
+ * A target on a faulty device fails step 3, and its exclusion may have to wait for a rebuild. So rebuild resumes until that target is
+ * excluded or works again, and each run begins with the discards of step 3 (`beforeCopying`).
  */
 export class ContUndos {
   private readonly running = new Map<Uuid, { readonly stable: Epoch; readonly done: Promise<void> }>();
@@ -84,6 +87,34 @@ export class ContUndos {
     }
   }
 
+  /**
+   * Has the sources of a rebuild agree, by discarding the epochs of all aborted rewrites. The detached indexes of faulty targets are open
+   * now: they take part, and decide the transactions that are in the way. Returns the highest discarded epoch, or 0. DER_CANCELED.
+   */
+  async beforeCopying(signal: AbortSignal): Promise<Epoch> {
+    const { service } = this;
+    const all = await service.pool.read((tx) => service.living(tx).map((container) => ({ container, rewrite: rewriteOf(tx, container) })));
+    const unlessFaulty = async (target: PoolTarget, error: unknown): Promise<void> => {
+      if (!isDaosError(error, 'NVME_IO') || (await service.host.faultyTargets([target])).length === 0) throw error;
+    };
+    let latest = 0n;
+    for (const { container, rewrite } of all) {
+      if (!rewrite || !isAborted(rewrite)) continue;
+      for (;;) {
+        if (signal.aborted) throw new DaosError('CANCELED', 'the rebuild run was stopped');
+        try {
+          const range = await this.discardAll(service.pool.map.servingTargets(), container, rewrite.stable, signal, unlessFaulty);
+          latest = range?.hi ?? latest;
+          break;
+        } catch (error) {
+          if (!signal.aborted) this.noteFailure(container, error);
+          await pause(RETRY_MS, signal);
+        }
+      }
+    }
+    return latest;
+  }
+
   private find(tx: RdbTx, ref: HandleRef, { stable }: AbortRequest): Rewrite | undefined {
     checkWrites(openHandle(this.service, tx, ref), 'roll back', ref);
     const rewrite = rewriteOf(tx, ref.container);
@@ -114,9 +145,7 @@ export class ContUndos {
     const known = this.running.get(container);
     if (known?.stable === stable) return known.done;
     const { signal } = this.term;
-    this.failures.set(container, "the pool's rebuild has not stopped yet");
-    const work = (): Promise<void> => this.persist(container, stable, signal);
-    const done: Promise<void> = (this.service.pool.rebuild?.withoutCopying?.(work, signal) ?? work())
+    const done: Promise<void> = this.complete(container, stable, signal)
       .catch((error: unknown) => {
         if (!signal.aborted) throw error;
       })
@@ -125,35 +154,72 @@ export class ContUndos {
     return done;
   }
 
-  private async persist(container: Uuid, stable: Epoch, signal: AbortSignal): Promise<void> {
+  private async complete(container: Uuid, stable: Epoch, signal: AbortSignal): Promise<void> {
+    let faulty: readonly PoolTarget[] = [];
+    const work = async (): Promise<void> => void (faulty = await this.persist(container, stable, signal));
+    do {
+      this.failures.set(container, "the pool's rebuild has not stopped yet");
+      await (this.service.pool.rebuild?.withoutCopying?.(work, signal) ?? work());
+      await this.waitForFaulty(container, faulty, signal);
+    } while (faulty.length > 0 && !signal.aborted);
+  }
+
+  /** Repeats the attempt until it succeeds, or until targets on faulty devices prevent that. Returns those. */
+  private async persist(container: Uuid, stable: Epoch, signal: AbortSignal): Promise<readonly PoolTarget[]> {
     this.failures.delete(container);
     while (!signal.aborted) {
       try {
         await this.attempt(container, stable, signal);
-        return void this.failures.delete(container);
+        this.failures.delete(container);
+        break;
       } catch (error) {
-        if (!isDaosError(error)) throw error;
-        if (this.failures.get(container) !== error.message)
-          log.warn(`cannot undo the rollback or restore of container ${container} yet: ${error.message}`);
-        this.failures.set(container, error.message);
-        await pause(RETRY_MS, signal);
+        this.noteFailure(container, error);
       }
+      await pause(RETRY_MS, signal);
+      const faulty = signal.aborted ? undefined : await this.faultyAmong(this.service.pool.map.servingTargets());
+      if (faulty?.length) return faulty;
     }
+    return [];
+  }
+
+  /** Resolves when each of the targets is excluded or works again. A rank that does not reply changes nothing. */
+  private async waitForFaulty(container: Uuid, targets: readonly PoolTarget[], signal: AbortSignal): Promise<void> {
+    const failure = this.failures.get(container) ?? 'a device is faulty';
+    for (let left = targets; left.length > 0 && !signal.aborted;) {
+      // The progress of `beforeCopying` does not bring the end nearer.
+      if (!this.failures.has(container)) this.failures.set(container, failure);
+      const serving = left.filter(({ id }) => isServing(this.service.pool.map.targetById(id)));
+      left = (await this.faultyAmong(serving)) ?? serving;
+      if (left.length > 0) await pause(RETRY_MS, signal);
+    }
+  }
+
+  /** Undefined if a rank does not reply. */
+  private async faultyAmong(targets: readonly PoolTarget[]): Promise<readonly PoolTarget[] | undefined> {
+    try {
+      return await this.service.host.faultyTargets(targets);
+    } catch (error) {
+      if (!isDaosError(error)) throw error;
+      return undefined;
+    }
+  }
+
+  private noteFailure(container: Uuid, error: unknown): void {
+    if (!isDaosError(error)) throw error;
+    if (this.failures.get(container) !== error.message)
+      log.warn(`cannot undo the rollback or restore of container ${container} yet: ${error.message}`);
+    this.failures.set(container, error.message);
   }
 
   /** Steps 2 to 4. */
   private async attempt(container: Uuid, stable: Epoch, signal: AbortSignal): Promise<void> {
     const { service } = this;
-    const { pool, host } = service;
+    const { pool } = service;
     const isPending = (tx: RdbTx): boolean => this.isPending(tx, container, stable);
     if (!(await pool.read(isPending))) return;
     const targets = pool.map.servingTargets();
-    await Promise.all(targets.map((target) => host.quiesce(target, pool.uuid, container)));
-    const range = { lo: stable + 1n, hi: pool.host.hlc.get() };
-    assert(range.hi > stable, "a leader's clock is ahead of all snapshots");
-    // After the choice of the range: had another leader completed the undo, the range would include later writes.
-    if (!(await pool.read(isPending))) return;
-    await Promise.all(targets.map((target) => this.discard(target, container, range, signal)));
+    const range = await this.discardAll(targets, container, stable, signal);
+    if (!range) return;
     while (await pool.change(async (tx) => isPending(tx) && restoreAttribute(tx, container, stable)));
     const end = async (tx: RdbTx): Promise<void> => {
       if (!isPending(tx)) return;
@@ -165,6 +231,26 @@ export class ContUndos {
       storeRewrite(service, tx, container, undefined);
     };
     await pool.reintegrationLock.write(() => service.rewriteGate.change(container, () => pool.change(end)));
+  }
+
+  /** Returns the discarded range, or undefined if the undo is no longer pending. `onFailure` may let it go on without a target. */
+  private async discardAll(
+    targets: readonly PoolTarget[],
+    container: Uuid,
+    stable: Epoch,
+    signal: AbortSignal,
+    onFailure: (target: PoolTarget, error: unknown) => Promise<void> = (_target, error) => Promise.reject(error),
+  ): Promise<EpochRange | undefined> {
+    const { pool, host } = this.service;
+    const onEach = (step: (target: PoolTarget) => Promise<void>): Promise<unknown> =>
+      Promise.all(targets.map((target) => step(target).catch((error: unknown) => onFailure(target, error))));
+    await onEach((target) => host.quiesce(target, pool.uuid, container));
+    const range = { lo: stable + 1n, hi: pool.host.hlc.get() };
+    assert(range.hi > stable, "a leader's clock is ahead of all snapshots");
+    // After the choice of the range: had another leader completed the undo, the range would include later writes.
+    if (!(await pool.read((tx) => this.isPending(tx, container, stable)))) return undefined;
+    await onEach((target) => this.discard(target, container, range, signal));
+    return range;
   }
 
   private async discard(target: PoolTarget, container: Uuid, range: EpochRange, signal: AbortSignal): Promise<void> {

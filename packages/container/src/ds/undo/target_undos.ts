@@ -1,4 +1,4 @@
-import { isDaosError, type EpochRange, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type EpochRange, type Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 import { dsPoolChildLookup } from '@daos/pool/ds';
 import type { VosContainer } from '@daos/vos';
@@ -28,17 +28,20 @@ export class TargetUndos {
     private readonly withShard: WithShard,
   ) {}
 
-  /** True when nothing of the range is left, durably. */
+  /** True when nothing of the range is left, durably. A detached index discards it too, and then fails with DER_NVME_IO. */
   async discard(request: DiscardRequest): Promise<boolean> {
     // A container that was never opened here has nothing to discard, but a pool that has not started may.
-    dsPoolChildLookup(this.xs, request.pool);
+    const { isDetached } = dsPoolChildLookup(this.xs, request.pool);
     this.xs.hlc.receive(request.hi);
     const job =
       [...this.jobs].find(({ pool, container }) => pool === request.pool && container === request.container) ?? this.start(request);
     await waitAtMost(job.done, REPLY_WAIT_MS);
     if (this.jobs.has(job)) return false;
     await job.done;
-    return job.lo === request.lo && job.hi === request.hi;
+    if (job.lo !== request.lo || job.hi !== request.hi) return false;
+    // The original still has the range, and serves again if the device returns.
+    if (isDetached) throw new DaosError('NVME_IO', `the device of target ${this.xs.target} is faulty`);
+    return true;
   }
 
   /** The shard is about to be closed, or the container to be destroyed. */

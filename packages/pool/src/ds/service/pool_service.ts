@@ -1,5 +1,5 @@
 import { FailId, assert, getLogger } from '@daos/gurt';
-import { DaosError, PoolMap, Retry, type Hlc, type MapOp, type PoolTarget, type PropertyEntry, type Uuid } from '@daos/common';
+import { DaosError, PoolMap, Retry, type Epoch, type Hlc, type MapOp, type PoolTarget, type PropertyEntry, type Uuid } from '@daos/common';
 import { failPoint } from '@daos/engine';
 import type { RdbReplica, RdbReplicaId, RdbTx } from '@daos/rdb';
 import { RwLock, type RsvcLeader } from '@daos/rsvc';
@@ -84,6 +84,11 @@ export interface PoolServiceExtension {
   targetsReturning?(targets: readonly PoolTarget[], audit: AuditTargets): Promise<void>;
   /** The last step before the map reintegrates them, under `reintegrationLock`. They hold only what they will keep. */
   targetsPrepared?(targets: readonly PoolTarget[]): Promise<void>;
+  /**
+   * All engines are ready for a rebuild, and none has begun to copy. Returns the epoch up to which this has changed what the targets
+   * store, or 0. DER_CANCELED.
+   */
+  rebuildPrepared?(signal: AbortSignal): Promise<Epoch>;
   /** A rollback has been accepted, and has left the `torn` containers without a consistent state. */
   restored?(torn: readonly Uuid[]): Promise<void>;
   /** What the pool or the system lets happen by itself has changed. */
@@ -196,6 +201,15 @@ export class PoolService implements RsvcLeader {
 
   async targetsPrepared(targets: readonly PoolTarget[]): Promise<void> {
     for (const extension of this.extensions) await extension.targetsPrepared?.(targets);
+  }
+
+  async rebuildPrepared(signal: AbortSignal): Promise<Epoch> {
+    let latest = 0n;
+    for (const extension of this.extensions) {
+      const epoch = (await extension.rebuildPrepared?.(signal)) ?? 0n;
+      if (epoch > latest) latest = epoch;
+    }
+    return latest;
   }
 
   async restored(torn: readonly Uuid[]): Promise<void> {

@@ -26,8 +26,8 @@ export interface RunParams {
   readonly clock: RetryClock;
   /** Ends the run with DER_CANCELED. */
   readonly signal: AbortSignal;
-  /** All engines are ready, and none has begun. */
-  readonly onReady?: () => Promise<void>;
+  /** All engines are ready, and none has begun. The run's epoch is not below the result. */
+  readonly onReady?: () => Promise<Epoch | undefined>;
   readonly onProgress: (counts: RebuildCounts) => void;
 }
 
@@ -39,8 +39,8 @@ export async function conductRun({ onReady, onProgress, ...params }: RunParams):
   const { run, ranks, engines } = params;
   await withMembers(params, async (members) => {
     const epochs = await callEach(members, ({ rank, signal }) => engines.prepare(rank, run, signal));
-    const epoch = epochs.reduce<Epoch>((latest, one) => (one > latest ? one : latest), 0n);
-    await onReady?.();
+    const least = (await onReady?.()) ?? 0n;
+    const epoch = epochs.reduce<Epoch>((latest, one) => (one > latest ? one : latest), least);
     const needsSeal = run.op === RebuildOp.REBUILD;
     await callEach(members, ({ rank, signal }) => engines[needsSeal ? 'startAnnounced' : 'start'](rank, run, epoch, signal));
     const tally = new RunTally(ranks.length);

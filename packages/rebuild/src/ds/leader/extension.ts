@@ -72,6 +72,7 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
       term: BigInt(service.leaderTerm),
       slots,
       isHeld: () => this.holds > 0,
+      beforeCopying: (signal) => service.rebuildPrepared(signal),
       tell: (event) => tell(xs, service.uuid, event),
     });
     this.leader = leader;

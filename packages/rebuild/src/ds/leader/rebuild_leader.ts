@@ -1,4 +1,4 @@
-import { DaosError, MapOp, Retry, isDaosError, pause, type RetryClock } from '@daos/common';
+import { DaosError, MapOp, Retry, isDaosError, pause, type Epoch, type RetryClock } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
 
 import { RebuildOp } from '../../rpc.js';
@@ -38,6 +38,8 @@ export interface RebuildLeaderOptions {
   readonly tell: (event: RebuildEvent) => void;
   /** While this is true, no data is copied; see `holdChanged`. */
   readonly isHeld?: () => boolean;
+  /** See `PoolServiceExtension.rebuildPrepared`. */
+  readonly beforeCopying?: (signal: AbortSignal) => Promise<Epoch>;
 }
 
 interface Current {
@@ -271,9 +273,11 @@ export class RebuildLeader {
     }
     assert(!this.record.isUnclean, 'the partial copies of an earlier run are deleted before copying starts');
     if (this.failedVersion !== version) tell({ kind: 'started', version });
-    const onReady = async (): Promise<void> => {
+    const onReady = async (): Promise<Epoch | undefined> => {
+      const changedUpTo = await this.options.beforeCopying?.(current.ended.signal);
       await this.save({ isUnclean: true });
       this.mayEnginesCopy = true;
+      return changedUpTo;
     };
     await conductRun({ ...this.params(current), onReady });
     assert(this.record.isUnclean, 'the obligation to delete partial copies is stored before any is made');
