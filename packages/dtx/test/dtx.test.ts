@@ -1,6 +1,6 @@
 import { DaosError, Hlc, type DerName, type Epoch } from '@daos/common';
-import { systemClock } from '@daos/gurt';
-import { until } from '@daos/gurt/testing';
+import { systemClock, type Clock } from '@daos/gurt';
+import { ManualClock, until } from '@daos/gurt/testing';
 
 import { Dtx, DtxStanding, type DtxHost, type DtxTransaction, type DtxParticipant } from '../src/ds/index.js';
 import { participantsDecode, participantsEncode } from '../src/ds/participants.js';
@@ -29,7 +29,7 @@ class Leader {
   /** How often the health of the container was asked for. */
   looks = 0;
 
-  constructor() {
+  constructor(clock: Clock = systemClock) {
     const tell =
       (what: string) =>
       async ({ rank }: DtxParticipant): Promise<void> => {
@@ -37,7 +37,7 @@ class Leader {
         if (this.deaf.has(rank)) throw new DaosError('TIMEDOUT', 'deaf');
       };
     const host: DtxHost = {
-      clock: systemClock,
+      clock,
       peers: {
         commit: tell('commit'),
         abort: tell('abort'),
@@ -81,6 +81,28 @@ class Leader {
     });
   }
 }
+
+it('backs off from aborts that fail, however many new ones fail meanwhile, and completes them when the participant returns', async () => {
+  const WRITES = 100;
+  const clock = new ManualClock();
+  const leader = new Leader(clock);
+  const pass = async (ms: number): Promise<void> => {
+    clock.advance(ms);
+    await new Promise(setImmediate);
+  };
+  leader.deaf.add(2);
+  for (let n = 1; n <= WRITES; n++) {
+    const make: DtxTransaction['make'] = (handle) => leader.shard.write(handle, `key ${n}`, 'value');
+    await expect(leader.write(BigInt(n), { make }, (rank) => (rank === 2 ? 'UNREACH' : undefined))).rejects.toThrow('DER_TIMEDOUT');
+    await pass(10);
+  }
+  // A pass repeats each of them, and a second of backoff has seven passes.
+  expect(leader.told.filter((what) => what === 'abort 2').length).toBeLessThan(8 * WRITES);
+  leader.deaf.clear();
+  await pass(1000);
+  expect(leader.shard.openCount).toBe(0);
+  await leader.dtx.close();
+});
 
 describe('a modification of several copies', () => {
   let leader: Leader;

@@ -143,7 +143,7 @@ export class DtxLeader {
   /** Aborts a try on all participants. Unless all confirm that, it throws an error that makes the client resend the transaction. */
   private async abort({ id, place, participants }: DtxTransaction, epoch: Epoch, cause: unknown): Promise<void> {
     if (await takeBack(this.host, this.calls, place, { id, epoch }, othersOf(participants))) return;
-    this.resync.hurry(place);
+    this.resync.retry(place);
     if (isDaosError(cause, 'TIMEDOUT')) throw cause;
     throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not yet aborted on all participants`, { cause });
   }

@@ -30,6 +30,8 @@ class Watched {
   /** It has to be looked at again at once. */
   isUrgent = false;
   retryMs = RETRY_MS_MIN;
+  /** The last pass could not decide all that was due, so the next one follows after `retryMs`. */
+  isBackingOff = false;
   /** Why the last pass failed. A failure that lasts is logged once. */
   failure: string | undefined;
   /** What the last pass has left undecided. */
@@ -87,6 +89,13 @@ export class DtxResync {
     known.retryMs = RETRY_MS_MIN;
     if (known.isLooking) known.isUrgent = true;
     else this.schedule(known, 0);
+  }
+
+  /** As `hurry`, unless passes are failing already: each repeats all undecided transactions, so their backoff has to hold. */
+  retry(place: DtxPlace): void {
+    const known = this.watched.get(place);
+    if (known?.isBackingOff) known.isFresh = true;
+    else this.hurry(place);
   }
 
   /** What was led by a target that does not serve any more needs another leader. */
@@ -158,6 +167,7 @@ export class DtxResync {
       watched.failure = String(error);
     }
     watched.isLooking = false;
+    watched.isBackingOff = dueCount > 0;
     if (watched.isUrgent) this.schedule(watched, 0);
     else if (dueCount > 0) {
       this.schedule(watched, watched.retryMs);
