@@ -23,7 +23,7 @@ export class DkeyUnion {
 
   /** A shard punches its dkey along with the last akey that it has, although other shards may have more. */
   private isLocalPunch(member: Member, epoch: Epoch): boolean {
-    if (member.isParity && member.age.isComplete) return false;
+    if ((member.isParity && member.age.isComplete) || endsAkey(member, epoch)) return false;
     if ([...member.settled.akeys.values()].some(({ events }) => events.get(epoch)?.isPunched)) return true;
     // Aggregation may have removed that akey.
     const isContradicting = (other: Member): boolean =>
@@ -32,6 +32,15 @@ export class DkeyUnion {
       [...other.claims.values()].flat().some((claim) => claim.epoch < epoch && newest(punchEpochs(other.settled.dkey)) <= claim.epoch);
     return !member.isParity && this.members.some(isContradicting);
   }
+}
+
+/** Whether a punch of the dkey hides a write that no other punch does. One that a shard has derived never does. */
+function endsAkey({ claims, settled: { object, dkey, akeys } }: Member, punch: Epoch): boolean {
+  const above = newest([...punchEpochs(object), newest(punchEpochs(dkey), punch - 1n)], punch);
+  return [...claims].some(([name, own]) => {
+    const punched = newest([above, ...punchEpochs(akeys.get(name)?.events)], punch);
+    return own.some(({ epoch }) => punched <= epoch && epoch < punch);
+  });
 }
 
 /** One akey of a `DkeyUnion`. */
