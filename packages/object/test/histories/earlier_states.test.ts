@@ -43,6 +43,8 @@ describe.each(SAMPLES)('$className with $fault', ({ className, outcome, state, s
   it(outcome === 'right' ? 'reads right' : `fails the check, and is ${outcome}`, async () => {
     if (outcome === 'right') {
       expect(await reads()).toEqual([textOf(state)]);
+      expect(await group.repair(await now(), 0n)).toMatchObject({ isLost: false });
+      expect(await reads()).toEqual([textOf(state)]);
       group.leave([0]);
       await group.wipe();
       group.beginRebuild();

@@ -89,6 +89,7 @@ class Batch {
     this.explorer.counts.cases += this.cases.length;
     const isNew = outcomes.map((outcome) => this.explorer.isNew(`${outcome} ${this.snapshots.join()}`));
     this.running = this.running.filter(({ index }) => isNew[index]);
+    await this.repair();
     await this.each((group) => group.commit(FURTHER_WRITES));
     await this.reachPoint();
     await this.encode();
@@ -126,6 +127,21 @@ class Batch {
       expect(system.targets.at(rank).container.query().hae).toBe(this.now);
     };
     await Promise.all(system.targets.ranks.map(aggregateOn));
+  }
+
+  /** Nothing is damaged, so it must find nothing to report and change no read. */
+  private async repair(): Promise<void> {
+    let isChanged = false;
+    await this.each(async (group) => {
+      const { changed, isLost, isAmbiguous } = await group.repair(
+        this.now,
+        this.system.targets.at(0).container.query().hae,
+        this.snapshotEpochs,
+      );
+      if (isLost || isAmbiguous) throw new Error(`a repair finds ${isLost ? 'lost' : 'ambiguous'} data`);
+      isChanged ||= changed.length > 0;
+    });
+    if (isChanged) await this.check('after a repair');
   }
 
   /** Each further rebuild is of the next cells. */

@@ -127,11 +127,11 @@ export class Group {
   }
 
   /** As `daos container check --repair`. */
-  repair(now: Epoch, aggregatedTo: Epoch): Promise<MergedDkey> {
+  repair(now: Epoch, aggregatedTo: Epoch, snapshots: readonly Epoch[] = []): Promise<MergedDkey> {
     const { flavours } = this.obj;
     const refuse = () => Promise.reject(new Error('this repair deletes nothing'));
     const group: MergedGroup = {
-      ...{ unit: this.unit(0), flavours, cellRecords: CELL_RECORDS, snapshots: [], repairsUpTo: now },
+      ...{ unit: this.unit(0), flavours, cellRecords: CELL_RECORDS, snapshots, repairsUpTo: now },
       shards: this.cells.map((shard) => ({ shard, moment: EPOCH_MAX, isComplete: false, aggregatedTo })),
       read: (shard, request) => vosShardExport(this.vos(shard), { ...request, oid: this.unit(shard), flavours }),
       write: async (shard, part) => void (await vosShardOverwrite(this.vos(shard), this.unit(shard), part)),

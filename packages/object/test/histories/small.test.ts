@@ -25,12 +25,35 @@ describe.each(CLASSES)('small histories of %s', (className) => {
     expect(explorer.failures).toEqual([]);
   });
 
+  it('keep a dkey punched through a repair, if its transaction has also punched an akey', async () => {
+    const explorer = new Explorer(className);
+    const punches = [
+      [Op.punchSingle, Op.punchDkey],
+      [Op.punchDkey, Op.punchSingle],
+      [Op.punchDkey, Op.punchSingle, Op.put],
+    ];
+    await explorer.run(
+      casesOf(
+        punches.map((last) => [[Op.put, Op.across], last]),
+        [[]],
+      ),
+      [[], ['snapshot'], []],
+    );
+    expect(explorer.failures).toEqual([]);
+  });
+
   it('keep a write to a returning shard whose key was punched during its absence', async () => {
     const explorer = new Explorer(className);
     const histories = [Op.punchArray, Op.punchDkey, Op.punchObject].map((punch) => [[Op.stripe], [punch], [Op.across]]);
     const cases = casesOf(histories, [[0], [1], [explorer.width - 1]]);
     await explorer.run(cases, [[], ['leave'], ['begin'], ['finish']]);
     await explorer.run(cases, [[], ['leave'], ['aggregate', 'begin'], ['finish']]);
+    expect(explorer.failures).toEqual([]);
+  });
+
+  it('keep a write of one whole cell over a punched stripe through a reconstruction and a repair', async () => {
+    const explorer = new Explorer(className);
+    await explorer.run(casesOf([[[Op.punchExtent, Op.across]]], [[0]]), [[], ['leave', 'wipe', 'begin', 'finish']]);
     expect(explorer.failures).toEqual([]);
   });
 

@@ -10,6 +10,7 @@ import { PartPacker } from '../ec/restore/packer.js';
 import type { DkeyHistory } from '../ec/restore/settled.js';
 import type { AkeyPlan } from './akey_plan.js';
 import { ByteComparison } from './compare_bytes.js';
+import { correctCopiedCells } from './copied_cells.js';
 import { mayUndoDeletion } from './deleted_writes.js';
 import { planDkey, type DkeyPlan } from './dkey_plan.js';
 import { filledVersions } from './filled_versions.js';
@@ -133,6 +134,7 @@ class DkeyMerge {
       const cell = erasure?.cellAt(key, age.shard % erasure.stripes.cellCount) ?? 0;
       return new Member(age.shard, cell, age, outlines[i] as DkeyHistory, erasure);
     });
+    if (erasure) correctCopiedCells(members, BigInt(this.group.cellRecords));
     return planDkey(members, { coded: erasure, snapshots, mayRollBack: repairsUpTo === undefined });
   }
 

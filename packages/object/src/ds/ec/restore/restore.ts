@@ -100,8 +100,9 @@ function dataOf(cells: Cells, lost: number, name: string, akey: SettledAkey): Re
     );
     const holes = copies.flatMap((piece) => (piece.size === 0 ? (stripes.cut(piece).whole ?? []) : []));
     const wholes = [...own, ...holes.map((whole) => stripes.heldBy(lost, whole) as Run)];
+    const encoded = own.filter(({ size }) => size > 0);
     const cut = joined(sorted([...copied, ...computed])).flatMap((piece) =>
-      stripes.apart(piece, wholes).map(({ idx, nr }) => cutPiece(piece, idx, nr)),
+      stripes.apart(piece, piece.size > 0 ? encoded : wholes).map(({ idx, nr }) => cutPiece(piece, idx, nr)),
     );
     if (cut.length > 0) layers.set(epoch, { pieces: cut });
   }
