@@ -42,6 +42,12 @@ describe.each(CLASSES)('small histories of %s', (className) => {
     expect(explorer.failures).toEqual([]);
   });
 
+  it('keep a dkey through a repair that has ended only on one data shard', async () => {
+    const explorer = new Explorer(className);
+    await explorer.run(casesOf([[[Op.put, Op.tail], [Op.punchSingle]]], [[]]), [[], ['snapshot'], ['aggregate']]);
+    expect(explorer.failures).toEqual([]);
+  });
+
   it('keep a write to a returning shard whose key was punched during its absence', async () => {
     const explorer = new Explorer(className);
     const histories = [Op.punchArray, Op.punchDkey, Op.punchObject].map((punch) => [[Op.stripe], [punch], [Op.across]]);

@@ -23,9 +23,10 @@ export class DkeyUnion {
 
   /** A shard punches its dkey along with the last akey that it has, although other shards may have more. */
   private isLocalPunch(member: Member, epoch: Epoch): boolean {
-    if ((member.isParity && member.age.isComplete) || endsAkey(member, epoch)) return false;
-    if ([...member.settled.akeys.values()].some(({ events }) => events.get(epoch)?.isPunched)) return true;
-    // Aggregation may have removed that akey.
+    if (member.isParity && member.age.isComplete) return false;
+    const hasAkeyPunch = [...member.settled.akeys.values()].some(({ events }) => events.get(epoch)?.isPunched);
+    if (hasAkeyPunch && !endsAkey(member, epoch)) return true;
+    // Aggregation may have removed that akey, or its punch.
     const isContradicting = (other: Member): boolean =>
       other.cell !== member.cell &&
       other.knows(epoch) &&
@@ -34,7 +35,7 @@ export class DkeyUnion {
   }
 }
 
-/** Whether a punch of the dkey hides a write that no other punch does. One that a shard has derived never does. */
+/** Whether a punch of the dkey hides a write that no other punch does. One that a shard has derived does not, until aggregation. */
 function endsAkey({ claims, settled: { object, dkey, akeys } }: Member, punch: Epoch): boolean {
   const above = newest([...punchEpochs(object), newest(punchEpochs(dkey), punch - 1n)], punch);
   return [...claims].some(([name, own]) => {
