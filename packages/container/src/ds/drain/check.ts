@@ -39,7 +39,7 @@ export async function dsContCheckDrain(xs: Xstream, pool: PoolSvcTarget, { rank,
   const isNamed = (index: number): boolean => targets.length === 0 || targets.includes(index);
   const named = [...new Set([rank, ...allRanks])].flatMap((one) => map.targetsOfRank(one));
   const leaving = named.filter(({ status, index }) => status === ComponentStatus.UPIN && isNamed(index));
-  if (!leaving.some((target) => target.rank === rank)) return;
+  if (leaving.length === 0) return;
   const ids = leaving.map(({ id }) => id);
   checkHasPlaces(poolMapUpdate(map, MapOp.DRAIN, ids).map);
 

@@ -27,7 +27,7 @@ export interface Shrinkage {
   readonly after: number;
 }
 
-/** Targets that are being filled count: they enter service together with the end of the drain, or both are reverted. */
+/** Targets that are being filled count: unless they fail, they enter service together with the end of the drain. */
 const STAYING = ComponentStatus.UPIN | ComponentStatus.UP;
 
 /** The levels at which the drain empties a fault domain. Drains that are under way count as complete. */
