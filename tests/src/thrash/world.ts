@@ -1,4 +1,4 @@
-import { appendFileSync } from 'node:fs';
+import { appendFileSync, readFileSync } from 'node:fs';
 import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
@@ -14,6 +14,7 @@ import { RawAccess } from './access/raw_access.js';
 import { S3Access } from './access/s3_access.js';
 import { Conditions, NO_SPACE } from './model/conditions.js';
 import { Contents } from './model/contents.js';
+import { Discards } from './model/discards.js';
 import { FILES, LOCK_FILE, bytesOf, treeOf, treeWith } from './model/files.js';
 import type { Snapshot } from './model/snapshots.js';
 import { Versions } from './model/versions.js';
@@ -52,6 +53,9 @@ export class World {
   needsUpgrade: boolean;
   /** Of writes to files that another client may have removed meanwhile. As in DAOS, only the checker is sure to free such data. */
   readonly strandedStamps = new Set<number>();
+  private readonly discards = new Discards((name) =>
+    this.mounts.some((mount) => mount.name === name) ? readFileSync(join(this.servers.folder.logDir, `${name}.out`), 'utf8') : undefined,
+  );
   private readonly stopped = new AbortController();
   private stamp = FILES.length;
   private daos: Daos | undefined;
@@ -164,7 +168,7 @@ export class World {
       this.calls.failed++;
       const text = `${who}: ${String(error)}`;
       if (error instanceof Violation) this.report(error);
-      else if (error instanceof Interrupted || (await this.isExplained(text, startMs))) this.log(text);
+      else if (error instanceof Interrupted || (await this.isExplained(text, startMs)) || this.discards.explain(text)) this.log(text);
       else this.report(new Violation('unexplained error', text));
       return false;
     }

@@ -3,6 +3,7 @@ import { Coverage } from '../../src/thrash/coverage.js';
 import { generatePlan } from '../../src/thrash/generator.js';
 import { SERVER_FAULT, UNREADABLE_MAPPING, Conditions } from '../../src/thrash/model/conditions.js';
 import { Contents } from '../../src/thrash/model/contents.js';
+import { Discards } from '../../src/thrash/model/discards.js';
 import { HOT_FILES, bytesOf, treeOf, treeWith } from '../../src/thrash/model/files.js';
 import { Versions } from '../../src/thrash/model/versions.js';
 import { OPERATIONS, operationNamed } from '../../src/thrash/operations/index.js';
@@ -58,6 +59,15 @@ it('only a dead file system explains a crash, and only SIGBUS', () => {
   expect(explained()).toEqual([]);
   conditions.begin(UNREADABLE_MAPPING);
   expect(explained()).toEqual(['SIGBUS']);
+});
+
+it('a discarded write explains one failed fsync of its file on its mount', () => {
+  const line =
+    "ERR dfuse a buffered change in container home was discarded: DfsError: EIO: write '/hot/2': the container was rolled back\n";
+  const discards = new Discards((mount) => (mount === 'asyncMount' ? line : ''));
+  const errors = ['mount overwrite hot/2', 'asyncMount overwrite hot/1', 'asyncMount overwrite hot/2', 'asyncMount overwrite hot/2'];
+  expect(discards.explain('asyncMount read hot/2: Error: Error: EIO: i/o error, read')).toBe(false);
+  expect(errors.map((call) => discards.explain(`${call}: Error: Error: EIO: i/o error, fsync`))).toEqual([false, false, true, false]);
 });
 
 describe('plans', () => {
