@@ -17,6 +17,8 @@ export const replaceDisk: Operation = {
     world.conditions.begin(SERVER_FAULT);
     await world.run(`dmg storage set nvme-faulty --force --host ${device.host} --uuid ${device.uuid}`);
     await step.linger();
+    // On a slow host the round has ended meanwhile, and the old disk is in service again.
+    if ((await world.servers.devices()).some(({ uuid, isFaulty }) => uuid === device.uuid && !isFaulty)) return;
     const slot = slotOf(world, device);
     if (deviceClass === 'kdev' && (redundancy === 'none' || step.oneIn(3))) slot.plug(disks.small());
     else if (redundancy !== 'none') slot.plug(disks.blank());
