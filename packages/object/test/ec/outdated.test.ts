@@ -29,6 +29,24 @@ describe('the comparison of a returning shard with its stand-in', () => {
     expect(found).toEqual(replaced);
   });
 
+  it('replaces a dkey of many akeys and punches without comparing it', async () => {
+    const { oid, flavours } = system.open('EC_2P1G1', 2);
+    const where = { oid: { oid, shard: 0, layoutVersion: 0 }, flavours };
+    const { container } = system.targets.at(0);
+    const writes = Array.from({ length: 200 }, (_, i) => {
+      const [dkey, akey, epoch] = [Buffer.from('d'), Buffer.from(String(i)), BigInt(2 * i + 1)];
+      const iods = [{ akey, type: IodType.SINGLE, size: 1, recxs: [] }];
+      return [
+        container.update({ ...where, epoch, flags: 0, dkey, iods, values: [Buffer.alloc(1)] }),
+        container.punch({ ...where, epoch: epoch + 1n, flags: 0, dkey, akeys: [akey] }),
+      ];
+    });
+    await Promise.all(writes.flat());
+    const own: ReadOutline = (request) => vosShardExport(container, { ...request, ...where });
+    const outdated = outdatedDkeys({ unit: where.oid, cellRecords: 2, snapshots: [], aggregatedTo: 0n, epoch: 400n, own, current: own });
+    expect((await outdated.next()).value).toHaveLength(1);
+  });
+
   it.each([
     ['another dkey before the stand-in is read', 'new', 1],
     ['the same dkey after the stand-in was read', 'deleted', 2],

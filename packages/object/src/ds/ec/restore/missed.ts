@@ -23,7 +23,9 @@ const VISITS_MAX = 65_536;
 export function hasMissed(own: Member, current: Member, readable: ReadableEpochs, cellRecords: bigint): boolean {
   const epochs = [own, current].flatMap(epochsOf).sort((a, b) => (a < b ? -1 : Number(a > b)));
   const views = distinctViews(epochs, [...readable.snapshots.filter((snapshot) => snapshot < readable.epoch), readable.epoch]);
-  if (views.length * epochs.length > VISITS_MAX) return true;
+  // each akey is looked up under the logs of its dkey and object
+  const lookups = [own, current].reduce((sum, { settled: { object, dkey, akeys } }) => sum + akeys.size * (object.size + dkey.size), 0);
+  if (views.length * (epochs.length + lookups) > VISITS_MAX) return true;
   const isDkeyAt = ({ settled: { object, dkey } }: Member, view: Epoch): boolean => existsAt([object, dkey], view);
   // A data shard has the dkey only if one of its own cells was written.
   if (views.some((view) => isDkeyAt(own, view) && !isDkeyAt(current, view))) return true;
