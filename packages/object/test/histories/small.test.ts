@@ -45,6 +45,9 @@ describe.each(CLASSES)('small histories of %s', (className) => {
   it('keep a dkey through a repair that has ended only on one data shard', async () => {
     const explorer = new Explorer(className);
     await explorer.run(casesOf([[[Op.put, Op.tail], [Op.punchSingle]]], [[]]), [[], ['snapshot'], ['aggregate']]);
+    // also in a snapshot, if the whole dkey was punched later
+    const later = casesOf([[[Op.put, Op.tail], [Op.punchSingle], [Op.punchDkey]]], [[]]);
+    await explorer.run(later, [[], ['snapshot'], ['snapshot'], ['aggregate']]);
     expect(explorer.failures).toEqual([]);
   });
 

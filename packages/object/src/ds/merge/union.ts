@@ -27,10 +27,11 @@ export class DkeyUnion {
     const hasAkeyPunch = [...member.settled.akeys.values()].some(({ events }) => events.get(epoch)?.isPunched);
     if (hasAkeyPunch && !endsAkey(member, epoch)) return true;
     // Aggregation may have removed that akey, or its punch.
-    const isContradicting = (other: Member): boolean =>
-      other.cell !== member.cell &&
-      other.knows(epoch) &&
-      [...other.claims.values()].flat().some((claim) => claim.epoch < epoch && newest(punchEpochs(other.settled.dkey)) <= claim.epoch);
+    const isContradicting = (other: Member): boolean => {
+      if (other.cell === member.cell || !other.knows(epoch)) return false;
+      const punched = newest(punchEpochs(other.settled.dkey), epoch);
+      return [...other.claims.values()].some((claims) => claims.some((claim) => punched <= claim.epoch && claim.epoch < epoch));
+    };
     return !member.isParity && this.members.some(isContradicting);
   }
 }
