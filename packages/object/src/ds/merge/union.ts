@@ -86,10 +86,11 @@ export class AkeyUnion {
     return uppermost(among.filter(({ epoch }) => punched <= epoch && epoch <= view));
   }
 
-  /** The epochs at which it can be read, one for each state. */
+  /** The epochs at which it can be read: the earliest for each state, since its keys must exist by then. */
   viewsOf(snapshots: readonly Epoch[]): Epoch[] {
     const changes = [...this.byEpoch.keys(), ...this.allPunches];
-    return [...new Map([...snapshots, EPOCH_MAX].map((view) => [newest(changes, view), view])).values()];
+    const states = groupBy(ascending([...snapshots, EPOCH_MAX]), (view) => newest(changes, view));
+    return [...states.values()].flatMap((views) => views.slice(0, 1));
   }
 
   /**
