@@ -228,6 +228,21 @@ describe('a transaction', () => {
     expect(await all('a')).toEqual(['newer', 'first', '']);
   });
 
+  it('makes a plain read on its leader wait for the decision, which a snapshot may already depend on', async () => {
+    await put(0, 'a', 'old');
+    readEpoch = await now();
+    const held = new Promise<() => void>((resolveHeld) => {
+      system.onCall = (name) => (name === OBJ_CPD.tgt.name ? new Promise<void>((release) => resolveHeld(release)) : undefined);
+    });
+    const committing = commit(write('a', 'new', 0), write('b', 'new', 1));
+    const release = await held;
+    const reading = get(0, 'a');
+    await put(0, 'unrelated', 'value');
+    release();
+    await committing;
+    expect(await reading).toBe('new');
+  });
+
   it('is made once when it is sent again while another target is at it', async () => {
     const sent = request([write('a', 'first', 0, 1)]);
     let release = (): void => undefined;

@@ -14,6 +14,7 @@ export {
 } from './admin.js';
 export { DtxFlag } from './dtx/active_dtx.js';
 export { dtxIdEquals, dtxIdParse, dtxIdText, type DtxId } from './dtx/dtx_id.js';
+export { UndecidedError } from './dtx/view.js';
 export { DTX_REFRESH_MAX, DTX_WIDE, DtxHandle, NO_MEMBERSHIP, type DtxMembership, type DtxParams, type DtxRefresh } from './dtx/handle.js';
 export type { GcSlice } from './garbage.js';
 export { vosShardCopy, type VosCopied, type VosShardCopy } from './migrate/copy.js';

@@ -17,7 +17,7 @@ import { WriteTrouble } from './faults/write_trouble.js';
 import { TargetLeases } from './lease/target_leases.js';
 import { ObjMetrics, type OpMeter } from './metrics.js';
 import { ParticipantLists } from './participant_lists.js';
-import { readPatiently } from './read_patience.js';
+import { isUndecidedHere, readPatiently } from './read_patience.js';
 import { Salvage } from './salvage.js';
 import { admit } from './session/admission.js';
 import { TargetSessions } from './session/target_sessions.js';
@@ -164,7 +164,7 @@ export class ObjTarget {
   }
 
   private runRead<Q extends ReadRequest, T>(admitted: AdmittedRead, request: Q, run: Read<Q, T>): Reading<T> {
-    return admitted.dtx ? readPatiently(() => this.readOnce(admitted, request, run)) : this.readOnce(admitted, request, run);
+    return readPatiently(() => this.readOnce(admitted, request, run), admitted.dtx ? undefined : isUndecidedHere);
   }
 
   /** The reply or the error comes when what it rests on is durable: that may have been written a moment ago. */

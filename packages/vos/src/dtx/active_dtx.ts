@@ -102,9 +102,12 @@ export class ActiveDtx {
     return this.state !== DtxState.INITED && this.state !== DtxState.PREPARING;
   }
 
-  /** From before a restart: with others that take part, somebody may have been told that it counts. */
+  /**
+   * Even its leader must not read past it. One from before a restart may have been acknowledged. A wide one commits at its epoch, so a
+   * snapshot that is older than the read may come to contain it.
+   */
   get isUncertain(): boolean {
-    return this.isReindexed && this.membership.targetCount > 0;
+    return (this.isReindexed || this.isWide) && this.membership.targetCount > 0;
   }
 
   /** It counts: it only has to be committed, here or elsewhere. */

@@ -24,6 +24,17 @@ export type Intent = (typeof Intent)[keyof typeof Intent];
 export const Availability = { HIDDEN: 0, SHOWN: 1, ABORTED: 2, DIRTY: 3, IN_PROGRESS: 4 } as const;
 export type Availability = (typeof Availability)[keyof typeof Availability];
 
+/** DER_INPROGRESS: an operation has met the writes of an undecided transaction. */
+export class UndecidedError extends DaosError {
+  constructor(
+    transaction: string,
+    /** This target is its leader, so no other one learns the outcome sooner. */
+    readonly isLedHere: boolean,
+  ) {
+    super('INPROGRESS', `transaction ${transaction} is not decided yet`);
+  }
+}
+
 export interface OpenTransactions {
   /** Undefined: committed or aborted. */
   byOwner(owner: number): ActiveDtx | undefined;
@@ -56,7 +67,7 @@ export class DtxView implements LogViewer {
 
   raise(owner: number): never {
     const dtx = this.open.byOwner(owner);
-    throw new DaosError('INPROGRESS', `transaction ${dtx ? dtxIdText(dtx.id) : owner} is not decided yet`);
+    throw new UndecidedError(dtx ? dtxIdText(dtx.id) : String(owner), dtx?.isLeader === true);
   }
 
   /** For values. Throws DER_INPROGRESS when the reader has to wait. */

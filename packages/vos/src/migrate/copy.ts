@@ -94,7 +94,7 @@ async function copyOlder(container: VosContainer, copy: VosShardCopy): Promise<V
     await patiently(copy, () => replacement.end());
   };
   if (isHere && copy.outdated) {
-    // the punches of the object itself, which outdate no dkey
+    // the punches of the object itself, which make no dkey stale
     await copyAll([]);
     for await (const dkeys of copy.outdated()) await replace(dkeys);
     return total;
