@@ -7,6 +7,7 @@ import { runDiskAdd, runDiskReplace } from './commands/disk.js';
 import { runInvite } from './commands/invite.js';
 import { runEnv, runResize, runStop } from './commands/manage.js';
 import { connectOptions, dirOption, normalizeVariables, parseCapacity, providerOption, startOptions } from './commands/options.js';
+import { runScrub } from './commands/scrub.js';
 import { runStart } from './commands/start.js';
 import { runStatus } from './commands/status.js';
 import { runUnit } from './commands/unit.js';
@@ -22,7 +23,7 @@ function buildProgram(): Command {
     );
   program.version(versionLine('daos_local'), '--version', 'show the version');
   command('start', 'run a system in the foreground; Ctrl-C shuts it down cleanly', startOptions()).action(runStart);
-  command('status', 'test its disks, pool, gateway and mount; exit status 0 if all of it serves, 3 if it is stopped')
+  command('status', 'test its disks, pool, gateway and mount; exit status 0 if all of it serves and no data is lost, 3 if it is stopped')
     .option('-j, --json', 'print JSON')
     .action(runStatus);
   command('stop', 'shut it down cleanly, and wait for that').action(runStop);
@@ -30,6 +31,10 @@ function buildProgram(): Command {
   command('resize', `grow the pool ${POOL_LABEL} while it is in use`)
     .argument('<size>', 'how much it can store, such as 500GB', parseCapacity)
     .action(runResize);
+  command('scrub', 'verify all copies of all data, and repair what is corrupt')
+    .option('-w, --wait', 'show the progress until it ends; fail if data is damaged, lost or unverified')
+    .option('--stop', 'stop the running scrub')
+    .action(runScrub);
   const disk = command('disk', 'replace or add a disk of a system that runs with --disk', []);
   disk
     .command('replace')

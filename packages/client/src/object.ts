@@ -20,6 +20,7 @@ import {
   dcObjUpdate,
   dcObjRepair,
   dcObjVerify,
+  dcObjInspect,
   dcTxPunchGroup,
   type ArrayLink,
   type DcObject,
@@ -177,6 +178,10 @@ export class ClientObject implements DaosObject {
 
   async verify(tx: Tx | undefined, options?: OpOptions): Promise<void> {
     await dcObjVerify(this.dc, readOptions(tx, options));
+  }
+
+  async inspect(tx: Tx | undefined, options?: OpOptions): ReturnType<DaosObject['inspect']> {
+    return dcObjInspect(this.dc, readOptions(tx, options));
   }
 
   async repair(options?: { force?: boolean } & OpOptions): ReturnType<DaosObject['repair']> {

@@ -4,7 +4,8 @@ import { dcContCreate, dcContDestroy, dcContFilter, dcContGlobal2Local, dcContLi
 import { ContFilterFunc, ContFilterKey, ContOpenFlag, type ContFilter } from '@daos/container/rpc';
 import { withMarkOf } from '@daos/object/dc';
 import { dcPoolLocal2Global, type DcPool } from '@daos/pool/dc';
-import { POOL_QUERY_HEALTH, rebuildDerivedState, type PoolQueryResult } from '@daos/pool/rpc';
+import { orEarlier } from '@daos/common/internal';
+import { DAMAGE_STATE_NAMES, POOL_QUERY_HEALTH, POOL_SCRUB, ScrubAction, rebuildDerivedState, type PoolQueryResult } from '@daos/pool/rpc';
 
 import { CONTAINER_PERMISSIONS, sayHowToGetAccess } from './access.js';
 import type { ClientContainer } from './container/container.js';
@@ -13,7 +14,7 @@ import type { Container, ContainerCounters, ContainerFilter, ContainerOpenOption
 import { attrBytes } from './keys.js';
 import { propEntries, warnOfNoEffect } from './properties.js';
 import type { ClientMetrics } from './telemetry/client_metrics.js';
-import type { OpOptions, Pool, PoolHealth, PoolInfo, PoolTargetInfo, Value } from './types.js';
+import type { DamagedObject, OpOptions, Pool, PoolHealth, PoolInfo, PoolTargetInfo, Value } from './types.js';
 
 type ContCreateOptions = NonNullable<Parameters<Pool['contCreate']>[0]>;
 
@@ -93,6 +94,15 @@ export class ClientPool implements Pool {
   async health(options?: OpOptions): Promise<PoolHealth> {
     this.check();
     return (await this.dc.call(POOL_QUERY_HEALTH, {}, options)).body;
+  }
+
+  async damage(options?: OpOptions): ReturnType<Pool['damage']> {
+    this.check();
+    const status = await orEarlier(this.dc.call(POOL_SCRUB, { action: ScrubAction.QUERY }, options), () => undefined);
+    const objects = (status?.body.objects ?? []).map(({ container, label, oid, state, snapshot }): DamagedObject => ({
+      ...{ container, label: label || undefined, oid, state: DAMAGE_STATE_NAMES[state] ?? 'lost', snapshot: snapshot || undefined },
+    }));
+    return { objects, isComplete: !status?.body.omittedState };
   }
 
   async contList(options?: OpOptions): Promise<{ uuid: Uuid; label: string | undefined }[]> {

@@ -213,8 +213,13 @@ export interface DaosObject extends AsyncDisposable {
   queryMaxEpoch(tx: Tx | undefined, options?: OpOptions): Promise<Epoch>;
   /** As `ArrayObject.life`, in the group of a dkey. */
   life(dkey: Key, options?: OpOptions): Promise<{ born: Epoch; punched: Epoch }>;
-  /** Reads all replicas that are in service and compares them. DER_MISMATCH when they differ, DER_CSUM when one is damaged. */
+  /**
+   * Has the servers compare all replicas in service, and each parity with its data: at the snapshot of `tx`, or else in the present and in all
+   * snapshots. They repair corrupt values on the way. DER_MISMATCH when copies differ, DER_CSUM when one stays corrupt.
+   */
   verify(tx: Tx | undefined, options?: OpOptions): Promise<void>;
+  /** As `verify`, but it returns what was found. */
+  inspect(tx: Tx | undefined, options?: OpOptions): Promise<ObjectVerdict>;
   /**
    * Gives each replica or erasure-coded shard the newest intact version of every value. Counts dkeys: `lost` ones have a value without an
    * intact copy, and the parity of `unverified` ones was computed from data without checksums. `ranks`: where shards were modified.
@@ -369,6 +374,31 @@ export interface PoolHealth {
   readonly problems: readonly { readonly text: string; readonly command: string }[];
 }
 
+/** An object in a pool's record of damage. */
+export interface DamagedObject {
+  readonly container: Uuid;
+  /** Of the container. */
+  readonly label: string | undefined;
+  readonly oid: ObjectId;
+  /** See `ObjectVerdict`. */
+  readonly state: Exclude<ObjectVerdict['state'], 'sound'>;
+  /** A snapshot that needs the lost data, if the present does not. */
+  readonly snapshot: Epoch | undefined;
+}
+
+/** What the servers have found in an object. */
+export interface ObjectVerdict {
+  /**
+   * `damaged`: a copy is corrupt and could not be repaired, but the data can be read. `inconsistent`: copies with valid checksums disagree.
+   * `lost`: some bytes have no intact copy.
+   */
+  readonly state: 'sound' | 'damaged' | 'inconsistent' | 'lost';
+  /** Where, unless it is sound. */
+  readonly detail: string;
+  /** Corrupt values that were repaired on the way. */
+  readonly repaired: number;
+}
+
 /** How data move, or moved, after the pool's members had changed. */
 export interface PoolRebuildInfo {
   /** `rebuildState`, or how a rebuild with an error ends or has ended. */
@@ -415,6 +445,8 @@ export interface Pool extends AsyncDisposable {
   contDestroy(labelOrUuid: string, options?: { force?: boolean } & OpOptions): Promise<void>;
   /** Probes the pool's ranks, which takes up to 3 s if one is silent. */
   health(options?: OpOptions): Promise<PoolHealth>;
+  /** The objects that are known to be damaged, the worst first. The list is bounded. Servers up to 0.7.0 know of none. */
+  damage(options?: OpOptions): Promise<{ readonly objects: readonly DamagedObject[]; readonly isComplete: boolean }>;
   contList(options?: OpOptions): Promise<{ uuid: Uuid; label: string | undefined }[]>;
   /** Containers that satisfy the conditions, with their counters and times. DER_INVAL for more than 8 conditions. */
   contFilter(filter?: ContainerFilter, options?: OpOptions): Promise<ContainerCounters[]>;

@@ -146,6 +146,7 @@ export {
   type MetricSetType,
   type ScrapedMetric,
 } from './text/prometheus_text.js';
+export { poolScrub, poolScrubWait, scrubJson, scrubLine, scrubLines, scrubProblem, type ScrubAction } from './api/scrub.js';
 export { silentPoolProblem, type PoolHealth } from './pool_health.js';
 export { tierBytesOfShare } from './api/pool_size.js';
 export {

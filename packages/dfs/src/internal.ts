@@ -25,3 +25,4 @@ export {
 export { isInodeKey, isReference, sharedIdOf } from './namespace/shared_inodes.js';
 export { hintOf } from './rules/placement.js';
 export { effectiveTimes } from './stat.js';
+export { damageSubject, dfsNameDamage, type NamedDamage } from './check/damage.js';

@@ -352,6 +352,7 @@ class FakeObject implements DaosObject {
   queryKey = refuse;
   layout = refuse;
   verify = refuse;
+  inspect = refuse;
   repair = refuse;
 }
 

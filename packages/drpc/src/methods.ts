@@ -51,6 +51,8 @@ export const MgmtMethod = {
   POOL_DRAIN: 231,
   /** Not in DAOS. */
   POOL_RETIRE: 297,
+  /** Not in DAOS. */
+  POOL_SCRUB: 310,
   GROUP_UPDATE: 232,
   NOTIFY_EXIT: 233,
   NOTIFY_POOL_CONNECT: 235,

@@ -337,3 +337,4 @@ export const POOL_QUERY_HEADROOM = defineServiceRpc({
 });
 
 export { POOL_TGT_BOUNDS } from './deprecated.js';
+export { DAMAGE_STATE_NAMES, POOL_SCRUB, ScrubAction, type PoolScrubStatus } from './scrub_rpc.js';

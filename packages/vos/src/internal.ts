@@ -11,3 +11,7 @@ export { vosDtxDissolve } from './migrate/dissolve.js';
 export { vosPartRepair } from './migrate/history.js';
 export { keyName } from './migrate/replacement.js';
 export { vosDetachedRemove, vosIndexDetach } from './shard/detached_index.js';
+export { vosVersionRewrite, type AkeyPlace } from './iterate/repair_value.js';
+export { vosKeyOrder, vosPositionCompare, vosShardAnchor, type VosKeyPosition } from './migrate/key_position.js';
+export { vosScrubStore, type VosScrubStore } from './scrub/store.js';
+export { ScrubStatistics, scrubWaitMs } from './scrub/index.js';

@@ -1,26 +1,29 @@
-import type { Container, Tx } from '@daos/client';
+import type { Container, DamagedObject, ObjectVerdict, Pool, Tx } from '@daos/client';
 import { DaosError, isDaosError, objectIdToString, type ObjectId } from '@daos/common';
 import { ContextError, describeError } from '@daos/control';
 import { VerbFailure, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { damageSubject, dfsNameDamage } from '@daos/dfs/internal';
 import { forEachLimit } from '@daos/gurt';
 
-import { containerTarget, failAs } from '../session.js';
+import { snapshotOf } from '../place.js';
+import { containerTarget, failAs, withContainer } from '../session.js';
 import { withStatusLine } from '../status_line.js';
 import { atSnapshot, explainBusy } from './at_snapshot.js';
 
-/** Each holds up to 4 MiB of two replicas. */
 const OBJECTS_IN_FLIGHT = 8;
+/** Objects whose paths are looked for. */
+const NAMED_MAX = 1000;
 
 interface Counts {
   checked: number;
   /** Of a class that the servers cannot read. */
   skipped: number;
   inconsistent: number;
-  /** Of the inconsistent ones; only with `--repair`. */
+  /** Of the inconsistent ones; without `--repair`, only if the servers have repaired corrupt values by themselves. */
   repaired?: number;
 }
 
-/** `daos container check`: reads every replica and every erasure-coded shard of a snapshot, and compares them. */
+/** `daos container check`: has the servers verify each object, in one snapshot or else in the present and in all. */
 export async function run(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
   const repairs = context.options.repair === true;
@@ -28,19 +31,27 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const counts: Counts = { checked: 0, skipped: 0, inconsistent: 0, ...(repairs && { repaired: 0 }) };
   const started = new Date();
   context.io.print(`check container ${target.name} started at: ${started.toISOString()}\n`);
+  const check = async (inner: VerbContext, pool: Pool, container: Container, tx?: Tx): Promise<void> => {
+    const { io, signal } = inner;
+    const left: DamagedObject[] = [];
+    await forEachLimit(container.objects({ signal, ...(tx ? { tx } : { includesPunched: true }) }), OBJECTS_IN_FLIGHT, async (oid) => {
+      const state = await checkObject(inner, container, tx, oid, counts);
+      if (state !== 'sound' && left.length < NAMED_MAX)
+        left.push({ container: container.uuid, label: undefined, oid, state, snapshot: tx?.epoch });
+    });
+    for (const object of await dfsNameDamage(pool, left, signal))
+      if (object.found) io.error(`object ${objectIdToString(object.oid)} is ${damageSubject(object)}`);
+  };
+  const mode = repairs ? 'rw' : 'ro';
+  const isAtSnapshot = (context.options.snap ?? context.options.epc ?? (target.place && snapshotOf(target.place))) !== undefined;
   await withStatusLine(
     context,
     () => `Checking: ${counts.checked} objects, ${counts.inconsistent} inconsistent`,
     (inner) =>
-      atSnapshot(
-        inner,
-        target,
-        (container, epoch) => {
-          const tx = container.txOpenSnap(epoch);
-          const oids = container.objects({ tx, signal: inner.signal });
-          return forEachLimit(oids, OBJECTS_IN_FLIGHT, (oid) => checkObject(inner, container, tx, oid, counts));
-        },
-        repairs ? 'rw' : 'ro',
+      withContainer(inner, target, mode, (present, pool) =>
+        isAtSnapshot
+          ? atSnapshot(inner, target, (container, epoch) => check(inner, pool, container, container.txOpenSnap(epoch)), mode)
+          : check(inner, pool, present),
       ),
   ).catch(failAs(`failed to check container ${target.name}`));
   const ended = new Date();
@@ -48,7 +59,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const { checked, skipped, inconsistent, repaired = 0 } = counts;
   context.io.print(
     `check container ${target.name} completed at: ${ended.toISOString()}\nchecked: ${checked}\nskipped: ${skipped}\n` +
-      `inconsistent: ${inconsistent}\n${repairs ? `repaired: ${repaired}\n` : ''}` +
+      `inconsistent: ${inconsistent}\n${counts.repaired !== undefined ? `repaired: ${repaired}\n` : ''}` +
       `run_time: ${seconds} seconds\nscan_speed: ${Math.round(checked / seconds)} objs/sec\n`,
   );
   if (inconsistent === repaired) return { json: counts };
@@ -63,41 +74,55 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   );
 }
 
-async function checkObject(context: VerbContext, container: Container, tx: Tx, oid: ObjectId, counts: Counts): Promise<void> {
+/** Returns the state in which it is left. */
+async function checkObject(
+  context: VerbContext,
+  container: Container,
+  tx: Tx | undefined,
+  oid: ObjectId,
+  counts: Counts,
+): Promise<ObjectVerdict['state']> {
   const { io, signal } = context;
   signal.throwIfAborted();
   const subject = `object ${objectIdToString(oid)}`;
-  let problem: string | undefined;
+  let verdict: ObjectVerdict;
   try {
-    problem = await problemOf(container, tx, oid, signal);
+    verdict = await inspect(container, tx, oid, signal);
   } catch (error) {
     if (!isDaosError(error, 'NOSYS')) throw error;
     io.notice(`${subject} skipped: ${error.detail}`);
     counts.skipped++;
-    return;
+    return 'sound';
   }
+  const { state, detail, repaired } = verdict;
   counts.checked++;
-  if (problem === undefined) return;
+  if (state === 'sound' && repaired === 0) return state;
   counts.inconsistent++;
-  if (counts.repaired === undefined) return io.error(`${subject} is inconsistent: ${problem}`);
-  io.notice(`${subject} is inconsistent: ${problem}`);
-  if (await repairObject(context, container, tx, oid)) counts.repaired++;
+  if (repaired > 0) io.print(`${subject}: the servers have repaired ${repaired} corrupt value${repaired === 1 ? '' : 's'}\n`);
+  const repairs = context.options.repair === true;
+  if (state !== 'sound') io[repairs ? 'notice' : 'error'](`${subject} is inconsistent: ${detail}`);
+  if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid)))) return state;
+  counts.repaired = (counts.repaired ?? 0) + 1;
+  return 'sound';
 }
 
-/** Undefined if the object is consistent. */
-async function problemOf(container: Container, tx: Tx, oid: ObjectId, signal: AbortSignal): Promise<string | undefined> {
+async function inspect(container: Container, tx: Tx | undefined, oid: ObjectId, signal: AbortSignal): Promise<ObjectVerdict> {
   try {
     await using object = container.objOpen(oid, { mode: 'ro' });
-    await object.verify(tx, { signal });
-    return undefined;
+    return await object.inspect(tx, { signal });
   } catch (error) {
-    if (!isDaosError(error, 'MISMATCH', 'CSUM', 'DATA_LOSS')) throw error;
-    return error.der === 'MISMATCH' ? error.detail : describeError(error);
+    if (!isDaosError(error, 'CSUM', 'DATA_LOSS')) throw error;
+    return { state: 'damaged', detail: describeError(error), repaired: 0 };
   }
 }
 
 /** True if the object passes the check afterwards. */
-async function repairObject({ io, signal, options }: VerbContext, container: Container, tx: Tx, oid: ObjectId): Promise<boolean> {
+async function repairObject(
+  { io, signal, options }: VerbContext,
+  container: Container,
+  tx: Tx | undefined,
+  oid: ObjectId,
+): Promise<boolean> {
   const subject = `object ${objectIdToString(oid)}`;
   try {
     await using object = container.objOpen(oid, { mode: 'rw' });
@@ -110,10 +135,10 @@ async function repairObject({ io, signal, options }: VerbContext, container: Con
       io.error(`${subject} has data of ${dkeys(ambiguous)} on some shards only, which may have been deleted; to keep it, add --force`);
       return false;
     }
-    const problem = lost > 0 ? undefined : await problemOf(container, tx, oid, signal);
-    if (problem !== undefined) io.error(`${subject} is still inconsistent: ${problem}`);
-    else if (lost === 0 && repaired === 0) io.print(`${subject}: repaired by the servers when the check read it\n`);
-    return lost === 0 && problem === undefined;
+    if (lost > 0) return false;
+    const { state, detail } = await inspect(container, tx, oid, signal);
+    if (state !== 'sound') io.error(`${subject} is still inconsistent: ${detail}`);
+    return state === 'sound';
   } catch (error) {
     if (!isDaosError(error, 'CSUM', 'DATA_LOSS')) return explainBusy(error);
     io.error(`${subject} cannot be repaired: ${describeError(error)}`);

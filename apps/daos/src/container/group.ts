@@ -1,7 +1,7 @@
 import type { CliGroup, CliOption, CliVerb } from '@daos/control/cli';
 
 import { CONTAINER_ARGUMENTS, PATH_OPTION, POOL_ARGUMENT } from '../arguments.js';
-import { BACKUP, CHECK, CLONE, EXTRACT_BACKUP, LIST_BACKUP, RESTORE, VERIFY_BACKUP } from './backup/verbs.js';
+import { BACKUP, CHECK, CLONE, EXTRACT_BACKUP, LIST_BACKUP, LIST_DAMAGE, RESTORE, VERIFY_BACKUP } from './backup/verbs.js';
 import { chunkSize, consistencyMode, containerType, createProperties, epoch, epochRange, objectClass } from './flags.js';
 
 const ATTR: CliOption = { flags: '-a, --attr <name>', description: 'one attribute (deprecated)', hidden: true };
@@ -175,6 +175,7 @@ export const CONTAINER_GROUP: CliGroup = {
       run: async (context) => (await import('./attributes.js')).runList(context),
     },
     LIST_BACKUP,
+    LIST_DAMAGE,
     {
       name: 'list-objects',
       aliases: ['list-obj'],

@@ -12,12 +12,20 @@ import {
   type PoolInfo,
 } from '@daos/control';
 import { VerbFailure, type VerbContext, type VerbResult } from '@daos/control/cli';
+import { damageSubject, dfsNameDamage, type NamedDamage } from '@daos/dfs/internal';
 
+import { damageJson } from '../container/list_damage.js';
 import { poolInfoOf } from '../pool/pool_info.js';
 import { CONNECT_TIMEOUT_MS, connectPool, failAs, withDaos } from '../session.js';
 
+/** For the paths of damaged objects; `daos container list-damage` has no limit. */
+const SEARCH_MS = 10_000;
+
 type ListedPool = Awaited<ReturnType<Daos['poolList']>>[number];
-type CheckedPool = { readonly name: string } & ({ readonly info: PoolInfo } | { readonly error: string });
+type CheckedPool = { readonly name: string } & (
+  | { readonly info: PoolInfo; readonly damage: readonly NamedDamage[] }
+  | { readonly error: string }
+);
 
 /** `daos health check`: the system, and the pools that this user may connect to. It fails when a pool has a problem. */
 export async function run(context: VerbContext): Promise<VerbResult> {
@@ -34,7 +42,9 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   context.io.print([head, ...(sections.length > 0 ? sections : ['No pools that this user may connect to.\n'])].join('\n'));
   const json = {
     system: { name: system.name, ranks: [...ranks], server_version: system.serverVersion, client_version: DAOS_VERSION },
-    pools: pools.map((pool) => ('info' in pool ? poolInfoJson(pool.info) : { label: pool.name, error: pool.error })),
+    pools: pools.map((pool) =>
+      'info' in pool ? { ...poolInfoJson(pool.info), damage: pool.damage.map(damageJson) } : { label: pool.name, error: pool.error },
+    ),
   };
   const unhealthy = pools.filter((pool) => !isHealthy(pool)).map(({ name }) => name);
   if (unhealthy.length > 0) throw new VerbFailure(new Error(`pool ${unhealthy.join(', ')} is not healthy`), json);
@@ -48,9 +58,11 @@ async function checkPool(daos: Daos, { uuid, label }: ListedPool, signal: AbortS
   try {
     const pool = await connectPool(daos, uuid, 'ro', signal);
     const [found, health] = await Promise.all([pool.query(options), pool.health(options)]);
+    const { objects } = health.problems.length > 0 ? await pool.damage(options) : { objects: [] };
+    const damage = await dfsNameDamage(pool, objects, AbortSignal.any([signal, AbortSignal.timeout(SEARCH_MS)]));
     await pool.close();
     const isDegraded = found.isDegraded || health.isDegraded;
-    return { name, info: { ...poolInfoOf({ ...found, isDegraded }, { healthOnly: true }), health } };
+    return { name, damage, info: { ...poolInfoOf({ ...found, isDegraded }, { healthOnly: true }), health } };
   } catch (error) {
     if (signal.aborted) throw error;
     return isDaosError(error, 'NO_PERM') ? undefined : { name, error: describeError(error) };
@@ -73,5 +85,8 @@ function poolText(pool: CheckedPool, isVerbose: boolean): string {
     'Failures tolerated': failures < 0 ? 'unavailable' : String(failures),
   }));
   const table = isVerbose && rows.length > 0 ? formatTable(['Container', 'rd_fac', 'Failures tolerated'], rows) : '';
-  return title + formatPoolQuery(pool.info) + table;
+  const damage = pool.damage.map(
+    (object) => `- Container ${object.label ?? object.container}, ${object.state}: ${damageSubject(object)}\n`,
+  );
+  return title + formatPoolQuery(pool.info) + damage.join('') + table;
 }

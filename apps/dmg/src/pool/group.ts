@@ -245,6 +245,18 @@ export const POOL_GROUP: CliGroup = {
       run: async (context) => (await import('./resize.js')).run(context),
     },
     {
+      name: 'scrub',
+      description: 'verify all replicas and parity, also of snapshots, and repair what is corrupt',
+      options: [
+        { flags: '-w, --wait', description: 'show the progress until it ends; fail if data is damaged, lost or unverified' },
+        { flags: '-q, --query', description: 'start nothing: show the running or last scrub and the known damage; fail as --wait' },
+        { flags: '--stop', description: 'stop the running scrub' },
+        { flags: '--clear-errors', description: 'reset the error counts of the devices' },
+      ],
+      args: [POOL],
+      run: async (context) => (await import('./scrub.js')).run(context),
+    },
+    {
       name: 'set-prop',
       description: 'set properties',
       args: [POOL, { name: '<key:val[,key:val1[;val2...]...]>', required: true }],

@@ -9,18 +9,32 @@ const CLEAR_LINE = '\r\u001b[K';
 /** A rate over less time says nothing. */
 const RATE_SECONDS_MIN = 2;
 
-/** Shows how far a pool's rebuild is until it has ended: on a terminal in one line, else in a new line whenever something has changed. */
+/** Progress: on a terminal in one line, else in a new line whenever something has changed. */
+export class ProgressLine implements Disposable {
+  private shown = '';
+
+  constructor(private readonly io: CliOutput) {}
+
+  show(line: string): void {
+    if (this.io.stderrIsTerminal) process.stderr.write(`${CLEAR_LINE}${line}`);
+    else if (line !== this.shown) this.io.print(`${line}\n`);
+    this.shown = line;
+  }
+
+  [Symbol.dispose](): void {
+    if (this.io.stderrIsTerminal) process.stderr.write(CLEAR_LINE);
+  }
+}
+
+/** Shows how far a pool's rebuild is until it has ended. */
 export async function watchRebuild(io: CliOutput, client: ControlClient, id: string, signal: AbortSignal): Promise<void> {
-  for (let shown = ''; !signal.aborted;) {
+  using progress = new ProgressLine(io);
+  while (!signal.aborted) {
     const { rebuild } = await poolQuery(client, id, ['rebuild']);
     if (rebuild?.state !== 'busy') break;
-    const line = rebuildLine(rebuild);
-    if (io.stderrIsTerminal) process.stderr.write(`${CLEAR_LINE}${line}`);
-    else if (line !== shown) io.print(`${line}\n`);
-    shown = line;
+    progress.show(rebuildLine(rebuild));
     await sleep(PAUSE_MS, undefined, { signal }).catch(() => undefined);
   }
-  if (io.stderrIsTerminal) process.stderr.write(CLEAR_LINE);
 }
 
 /** `Rebuild busy [#####-----] 51 of 100 objects, 12 MB, 3.4 MB/s, 15 s left`; before anything is found, the state alone. */

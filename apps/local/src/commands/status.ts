@@ -27,7 +27,8 @@ export async function runStatus({ dir, json }: DirFlags & { readonly json?: bool
   const found = await examine(folder);
   const status = { ...found, next: nextCommand(folder, found) };
   if (status.pid === undefined) process.exitCode = EXIT_NOT_RUNNING;
-  else if (!status.serves || !status.processes?.every(works) || status.disks?.some(({ state }) => state !== 'ok')) process.exitCode = 1;
+  else if (!status.serves || status.has_lost_data || !status.processes?.every(works) || status.disks?.some(({ state }) => state !== 'ok'))
+    process.exitCode = 1;
   const lines = json
     ? [JSON.stringify(status, null, 2)]
     : rowsOf(folder, status).map(([name, value]) => `${name}: `.padEnd(NAME_COLUMNS) + value);
@@ -63,7 +64,8 @@ export function nextCommand(folder: SystemFolder, { pid, disks, next, problems, 
   if (problems.some(({ text }) => text.endsWith('DER_NOSPACE')))
     return `daos_local resize SIZE --dir ${shellWord(folder.dir)}  # or delete data`;
   // The pool's advice is meant for clusters: here, servers have no units, and disks have their own commands.
-  const advice = hasDisks(folder.dir) ? undefined : problems.find(({ command }) => /^(dmg|daos) /.test(command));
+  const advised = hasDisks(folder.dir) ? /^(dmg pool scrub|daos container (check|list-damage)) / : /^(dmg|daos) /;
+  const advice = problems.find(({ command }) => advised.test(command));
   if (advice) return advice.command.replace(/^dmg /, () => `dmg -o ${shellWord(folder.controlConfig)} `);
   if (pool && 'error' in pool) return `dmg -o ${shellWord(folder.controlConfig)} system query --verbose`;
   const failing = processes?.find((each) => !works(each));
@@ -87,13 +89,21 @@ function rowsOf(folder: SystemFolder, status: Status): Row[] {
     ['state', pid === undefined ? 'stopped' : `${state}, pid ${pid}`],
     ['directory', folder.dir],
     ...optional(`pool ${POOL_LABEL}`, pool && describePool(pool)),
-    ...disks.map((disk): Row => ['disk', [`${disk.path}: ${disk.state}`, disk.problem, describeSpace(disk)].filter(Boolean).join(', ')]),
+    ...disks.map((disk): Row => [
+      'disk',
+      [`${disk.path}: ${disk.state}`, disk.problem, describeErrors(disk.errors), describeSpace(disk)].filter(Boolean).join(', '),
+    ]),
     ...optional('redundancy', pool && `disk failures still tolerated: ${failures}`),
+    ...optional('scrub', status.scrub),
     ...Object.entries({ ...addresses, ...(network_problem !== undefined && { network: `down: ${network_problem}` }) }),
     ...processes.map((each): Row => [each.name, describeProcess(each)]),
     ...problems.map(({ text }): Row => ['problem', text]),
     ...optional('next', next),
   ];
+}
+
+function describeErrors(errors: Record<'checksum' | 'repaired' | 'io', number> | undefined): string {
+  return errors ? `checksum errors: ${errors.checksum} (${errors.repaired} repaired), I/O errors: ${errors.io}` : '';
 }
 
 function describeSpace({ free_bytes: free, total_bytes: total }: Record<'free_bytes' | 'total_bytes', number | null>): string {

@@ -55,6 +55,8 @@ export class DiskChanges {
     const needsResume = isMirror(set.membership) && !set.member(slot).isAdded && set.member(slot).state !== 'lost';
     if (isWorking || needsResume || !hasQuorum(set.membership, others)) this.checkOthers(slot, pool);
     if (needsResume) {
+      if (isWorking) this.tell(`verifying that the other disk has all that ${set.name(slot)} has`);
+      if (isWorking) await ranks.verify(this.onProgress);
       await this.splitMirror(slot);
     } else if (rank !== undefined) {
       this.tell(isWorking ? `moving the data of ${set.name(slot)} to the other disks` : `taking ${set.name(slot)} out of the pool`);
@@ -64,6 +66,8 @@ export class DiskChanges {
     }
     await this.enroll(slot, path, pool);
     await this.fill(slot);
+    const losses = await ranks.losses();
+    if (losses !== undefined) throw new Error(`${set.name(slot)} is filled, but some data has no intact copy: ${losses}`);
   }
 
   async add(path: string): Promise<void> {

@@ -13,6 +13,9 @@ import {
   poolQuery,
   poolQueryTargets,
   poolReintegrate,
+  poolScrub,
+  poolScrubWait,
+  scrubProblem,
   storageFormat,
   storageScan,
   systemCheckDisable,
@@ -103,6 +106,30 @@ export class Ranks implements Disposable {
     for (const pool of await this.poolsOn(rank)) await this.change(() => poolExclude(this.client, pool, { ranks: [rank] }, STEP));
   }
 
+  /** Has all pools repair their copies. Throws if one of the disks may then have data that the others lack. */
+  async verify(onProgress: (text: string) => void): Promise<void> {
+    const { client } = this;
+    for (const pool of await this.pools()) {
+      // One that is running may have passed what has gone bad since.
+      if ((await poolScrub(client, pool, 'query', STEP)).run?.state === 'running')
+        await poolScrub(client, pool, 'stop', STEP).catch(() => undefined);
+      await poolScrub(client, pool, 'start', STEP);
+      const status = await poolScrubWait(client, pool, (line) => onProgress(`pool ${pool}: ${line}`), this.signal);
+      // What has no intact copy on any disk is not made worse.
+      const problem = scrubProblem({ ...status, objects: status.objects.filter(({ state }) => state !== 'lost') }, pool);
+      if (problem !== undefined) throw new Error(`the disk may have the only good copy of some data, and stays: ${problem}`);
+    }
+  }
+
+  /** Why a refill is no success, if some data has no intact copy. */
+  async losses(): Promise<string | undefined> {
+    for (const pool of await this.pools()) {
+      const status = await poolScrub(this.client, pool, 'query', STEP).catch(() => undefined);
+      if (status?.objects[0]?.state === 'lost') return scrubProblem(status, pool);
+    }
+    return undefined;
+  }
+
   /** Forced: a disk is drained for its replacement, which restores the redundancy. */
   async drain(rank: number, onProgress: (text: string) => void): Promise<void> {
     for (const pool of await this.poolsOn(rank)) {
@@ -155,8 +182,12 @@ export class Ranks implements Disposable {
     this.client[Symbol.dispose]();
   }
 
+  private async pools(): Promise<string[]> {
+    return (await poolList(this.client, { noQuery: true }, STEP)).pools.map(({ label, uuid }) => label || uuid);
+  }
+
   private async poolsOn(rank: number): Promise<string[]> {
-    const pools = (await poolList(this.client, { noQuery: true }, STEP)).pools.map(({ label, uuid }) => label || uuid);
+    const pools = await this.pools();
     const states = await Promise.all(pools.map((pool) => this.stateOf(pool, rank)));
     return pools.filter((_, index) => (states[index] ?? 'new') !== 'new');
   }

@@ -1,5 +1,6 @@
 import type { PoolInfo } from '@daos/control';
 import { shellWord } from '@daos/gurt/internal';
+import type { PoolScrubResp } from '@daos/proto/mgmt/pool';
 
 import type { SystemFolder } from '../folder.js';
 import { replaceCommand, resumeCommand } from './disk_servers.js';
@@ -20,7 +21,11 @@ export interface DiskStatus {
   readonly problem?: string;
   readonly free_bytes: number | null;
   readonly total_bytes: number | null;
+  /** Only if the pool has counted any. */
+  readonly errors?: { readonly checksum: number; readonly repaired: number; readonly io: number };
 }
+
+export type DeviceErrors = PoolScrubResp['devices'];
 
 export interface DiskReport {
   readonly disks: readonly DiskStatus[];
@@ -33,7 +38,11 @@ export interface DiskReport {
  * Undefined for a system without `--disk`. `info` is a query with health, space, rebuild, and the disabled and dead engines; undefined if
  * that has failed.
  */
-export async function diskReport(folder: SystemFolder, info: PoolInfo | undefined): Promise<DiskReport | undefined> {
+export async function diskReport(
+  folder: SystemFolder,
+  info: PoolInfo | undefined,
+  errors: DeviceErrors = [],
+): Promise<DiskReport | undefined> {
   const record = readRecord(folder.dir);
   if (!record) return undefined;
   const pool = info?.rebuild?.state === 'busy' || info?.rebuild?.degraded ? await withFilling(folder, info).catch(() => info) : info;
@@ -41,7 +50,7 @@ export async function diskReport(folder: SystemFolder, info: PoolInfo | undefine
     record.membership.members.map(async (member, slot) => {
       const path = nameOf(record, slot);
       const outage = record.outages?.[slot];
-      return statusOf(
+      const status = statusOf(
         path,
         member,
         record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined,
@@ -49,6 +58,9 @@ export async function diskReport(folder: SystemFolder, info: PoolInfo | undefine
         // A stopped system does not record a repair.
         pool || outage === undefined ? outage : await writeProblem(path, PROBE_TIMEOUT_MS),
       );
+      const own = errors.find(({ rank }) => rank === member.rank);
+      if (!own) return status;
+      return { ...status, errors: { checksum: Number(own.checksumErrors), repaired: Number(own.repaired), io: Number(own.ioErrors) } };
     }),
   );
   return { disks, failures_tolerated: toleranceOf(record, disks, pool), next: nextCommand(folder, record, disks, pool) };

@@ -5,7 +5,7 @@ import type { PoolInfo } from '@daos/control';
 
 import { spaceOf } from '../disks/paths.js';
 import { SILENT, roomProblem } from '../disks/probe.js';
-import { PROBE_TIMEOUT_MS, diskReport, type DiskReport } from '../disks/report.js';
+import { PROBE_TIMEOUT_MS, diskReport, type DeviceErrors, type DiskReport } from '../disks/report.js';
 import type { SystemFolder } from '../folder.js';
 import { readStoredServer, type StoredServer } from '../stored_config.js';
 
@@ -16,8 +16,8 @@ export interface StorageReport extends Omit<DiskReport, 'disks'> {
 }
 
 /** The disks of any system. One is `full` by the rule by which its server reports that. `pool`: undefined if it is stopped or silent. */
-export async function storageReport(folder: SystemFolder, pool: PoolInfo | undefined): Promise<StorageReport> {
-  const report = (await diskReport(folder, pool)) ?? { disks: await fileSystemsOf(folder), failures_tolerated: 0, next: null };
+export async function storageReport(folder: SystemFolder, pool: PoolInfo | undefined, errors?: DeviceErrors): Promise<StorageReport> {
+  const report = (await diskReport(folder, pool, errors)) ?? { disks: await fileSystemsOf(folder), failures_tolerated: 0, next: null };
   return { ...report, disks: await Promise.all(report.disks.map(withRoomTested)) };
 }
 

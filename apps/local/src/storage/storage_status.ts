@@ -1,10 +1,14 @@
-import { ControlClient, loadControlConfig, poolQuery, type PoolInfo } from '@daos/control';
+import { ControlClient, loadControlConfig, poolQuery, scrubLine, type PoolInfo } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
 import { PROBE_TIMEOUT_MS } from '../clients/probes.js';
 import type { SystemFolder } from '../folder.js';
+import { damageText, damagedItems, queryScrub, type DamagedItem } from './damage.js';
 import { POOL_LABEL } from './defaults.js';
 import { storageReport, type StorageReport } from './storage_report.js';
+
+/** `daos container list-damage` shows all. */
+const DAMAGE_SHOWN_MAX = 20;
 
 export type PoolStatus =
   | { readonly total_bytes: number; readonly free_bytes: number; readonly unavailable_containers?: readonly string[] }
@@ -14,6 +18,11 @@ export type PoolStatus =
 export interface StorageStatus extends Partial<StorageReport> {
   readonly pool?: PoolStatus | undefined;
   readonly problems: NonNullable<PoolInfo['health']>['problems'];
+  readonly damage?: readonly DamagedItem[];
+  /** Some data has no intact copy. */
+  readonly has_lost_data?: boolean;
+  /** The running scrub. */
+  readonly scrub?: string;
 }
 
 export async function storageStatus(folder: SystemFolder, isRunning: boolean): Promise<StorageStatus> {
@@ -21,7 +30,18 @@ export async function storageStatus(folder: SystemFolder, isRunning: boolean): P
   const queried = isRunning ? await queryPool(folder) : undefined;
   const info = typeof queried === 'string' ? undefined : queried;
   const pool = typeof queried === 'string' ? { error: queried } : info && poolStatus(info);
-  return { pool, problems: info?.health?.problems ?? [], ...(await storageReport(folder, info)) };
+  const scrub = info && (await queryScrub(folder, POOL_LABEL));
+  const damage = scrub ? await damagedItems(folder, POOL_LABEL, scrub) : [];
+  const named = damage
+    .slice(0, DAMAGE_SHOWN_MAX)
+    .map((item) => ({ text: damageText(item), command: `daos container list-damage ${POOL_LABEL} ${item.container}` }));
+  return {
+    ...{ pool, problems: [...(info?.health?.problems ?? []), ...named] },
+    ...(damage.length > 0 && { damage }),
+    ...((damage.some(({ state }) => state === 'lost') || scrub?.omittedState === 'lost') && { has_lost_data: true }),
+    ...(scrub?.run?.state === 'running' && { scrub: scrubLine(scrub.run) }),
+    ...(await storageReport(folder, info, scrub?.devices)),
+  };
 }
 
 /** Or why that has failed. */

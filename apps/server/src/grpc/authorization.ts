@@ -37,6 +37,7 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/mgmt.MgmtSvc/PoolDrain': ADMIN_SERVER,
   '/mgmt.MgmtSvc/PoolExtend': ADMIN,
   '/mgmt.MgmtSvc/PoolResize': ADMIN,
+  '/mgmt.MgmtSvc/PoolScrub': ADMIN,
   '/mgmt.MgmtSvc/PoolRollback': ADMIN,
   '/mgmt.MgmtSvc/PoolReintegrate': ADMIN_SERVER,
   // A server is ready only while all pools are healthy.

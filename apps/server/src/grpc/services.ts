@@ -23,6 +23,8 @@ import {
   type ListPoolsResp,
   type PoolCreateReq,
   type PoolDestroyReq,
+  PoolScrubReq,
+  PoolScrubResp,
 } from '@daos/proto/mgmt/pool';
 import type { DatabaseRollbackReq, PoolRollbackReq } from '@daos/proto/mgmt/rollback';
 import {
@@ -216,6 +218,7 @@ function poolHandlers(context: ServerContext, creator: PoolCreator): Handlers {
     poolUpgrade: forwardToPool(context, MgmtMethod.POOL_UPGRADE, PoolUpgradeReq, DaosResp, { locks }),
     poolRebuildStart: rebuild.start,
     poolRebuildStop: rebuild.stop,
+    poolScrub: forwardToPool(context, MgmtMethod.POOL_SCRUB, PoolScrubReq, PoolScrubResp),
     poolSelfHealEval: selfHeal,
     systemSelfHealEval: evalSystemSelfHeal(context, selfHeal),
     systemSetProp: setSystemProperties(context, locks),

@@ -274,7 +274,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return new SnapshotTx(epoch);
   }
 
-  objects(options: OpOptions & { tx?: Tx } = {}): AsyncIterable<ObjectId> {
+  objects(options: OpOptions & { tx?: Tx; includesPunched?: boolean } = {}): AsyncIterable<ObjectId> {
     this.check();
     return dcObjListAll(this.dc, readOptions(options.tx, options));
   }

@@ -257,8 +257,8 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
    * not checked (between snapshots old data may be gone). DER_INVAL for an epoch that names no moment.
    */
   txOpenSnap(epoch: Epoch): Tx;
-  /** All objects of the container (ids known on the targets, each once). */
-  objects(options?: OpOptions & { tx?: Tx }): AsyncIterable<ObjectId>;
+  /** All objects of the container (ids known on the targets, each once). `includesPunched`: also those that only snapshots show. */
+  objects(options?: OpOptions & { tx?: Tx; includesPunched?: boolean }): AsyncIterable<ObjectId>;
   /** Makes the table of a snapshot's object ids, anew when there is one. DER_NONEXIST without such a snapshot. */
   oitCreate(epoch: Epoch, options?: OpOptions): Promise<void>;
   /** DER_NONEXIST without a table of that snapshot. */

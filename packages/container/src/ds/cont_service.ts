@@ -267,6 +267,7 @@ export class ContService implements PoolServiceExtension {
       tolerance: contTolerance(tx, map, uuid),
       healthyVersion: contHealthyVersion(tx, uuid),
       unclean: contIsUnclean(tx, map, uuid) ? uncleanAs(uuid) : undefined,
+      isScrubDisabled: contNumber(tx, uuid, ContProp.SCRUBBER_DISABLED) !== 0n,
       missedSnapshot: missedSnapshot(this.scheduler.stateOf(tx, uuid)),
       rewrite: rewriteState(tx, uuid),
       writerClosedAt: writerClosedAt(tx, uuid),

@@ -23,5 +23,5 @@ export {
   dsContShard,
   dsContSuspect,
 } from './target.js';
-export type { FindSoundBytes } from './scrub/target_scrub.js';
+export type { FindSoundBytes } from './scrub_hooks.js';
 export { dsContReportTolerance } from './tolerance.js';

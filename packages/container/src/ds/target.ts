@@ -19,7 +19,7 @@ import type { ContModuleOptions } from './options.js';
 import type { UsageRequest } from './quota/reports.js';
 import { TargetQuotas } from './quota/target_quotas.js';
 import type { ContHealth } from './redundancy.js';
-import { startScrub, type FindSoundBytes, type TargetScrub } from './scrub/target_scrub.js';
+import { SCRUB_HOOKS, type FindSoundBytes } from './scrub_hooks.js';
 import { ContTargetOp, type ContSnapshotTaken, type ContStatusChange, type ContUuids } from './target_op.js';
 import { TargetUndos, type DiscardRequest } from './undo/target_undos.js';
 
@@ -42,7 +42,6 @@ const UNKNOWN_MS = 1000;
 /** What goes on in containers of its own accord. */
 interface Background {
   readonly aggregation: TargetAggregation;
-  readonly scrub: TargetScrub;
   /** Containers that are being destroyed: nothing begins in them. */
   readonly departing: Set<Uuid>;
 }
@@ -176,16 +175,6 @@ export class ContTarget {
     return this.background.aggregation.reclaimFor(pool, tier);
   }
 
-  /** See `dsContOnDamage`. */
-  onDamage(find: FindSoundBytes): void {
-    this.background.scrub.onDamage(find);
-  }
-
-  /** See `dsContSuspect`. */
-  suspect({ pool, container }: ContUuids, place: ScrubPlace): void {
-    this.background.scrub.suspect(pool, container, place);
-  }
-
   /** See `dsContOnSnapshot`. */
   onSnapshot(settleWrites: SettleWrites): void {
     this.settleWrites = settleWrites;
@@ -253,13 +242,13 @@ export class ContTarget {
     for (const [uuid, { poolUuid, containerUuid }] of this.handles) {
       if (poolUuid === pool && containerUuid === container) this.forget(uuid);
     }
-    const { aggregation, scrub, departing } = this.background;
+    const { aggregation, departing } = this.background;
     departing.add(container);
     try {
       await this.children.settled(pool);
       this.quotas.leave(pool, container);
       this.undos.leave(pool, container);
-      await Promise.all([aggregation.leave(pool, container), scrub.leave(pool, container), this.worksEnd(`${pool}/${container}`)]);
+      await Promise.all([aggregation.leave(pool, container), this.worksEnd(`${pool}/${container}`)]);
       await dsPoolChildLookup(this.xs, pool).vos.containerDestroy(container);
     } catch (error) {
       if (!isDaosError(error, 'NONEXIST')) throw error;
@@ -404,14 +393,14 @@ export function dsContReclaimFor(xs: TargetXstream, pool: Uuid, tier: VosTier): 
   return xs.tls(CONT_TARGET).reclaimFor(pool, tier);
 }
 
-/** Has a target ask others for the bytes of values that its scrubber finds damaged. */
+/** Gives a target's scrubber a further source for the bytes of corrupt values. */
 export function dsContOnDamage(xs: TargetXstream, find: FindSoundBytes): void {
-  xs.tls(CONT_TARGET).onDamage(find);
+  xs.tls(SCRUB_HOOKS).findSoundBytes = find;
 }
 
 /** A read has met a checksum error in a dkey: has this target verify its values, and report and repair those that are corrupt. */
 export function dsContSuspect(xs: TargetXstream, container: ContUuids, place: ScrubPlace): void {
-  xs.tls(CONT_TARGET).suspect(container, place);
+  xs.tls(SCRUB_HOOKS).suspect?.(container, place);
 }
 
 /** Runs a hook in a target xstream whenever a container is opened there for its first handle. */
@@ -470,7 +459,8 @@ export function dsContReportLoss(xs: TargetXstream, pool: Uuid, container: Uuid)
 export function startContTarget(xs: TargetXstream, options: ContModuleOptions): void {
   const departing = new Set<Uuid>();
   const aggregation = startAggregation(xs, options, departing);
-  const target = new ContTarget(xs, { aggregation, scrub: startScrub(xs, departing), departing });
+  const target = new ContTarget(xs, { aggregation, departing });
+  xs.provide(SCRUB_HOOKS, {});
   xs.provide(CONT_TARGET, target);
   xs.operation(ContTargetOp.GRANT, (grant: ContGrant) => target.grant(grant));
   xs.operation(ContTargetOp.REVOKE, (args: HandleUuids) => target.revoke(args));

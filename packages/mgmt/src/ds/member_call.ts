@@ -24,6 +24,8 @@ import {
   PoolReintResp,
   PoolResizeReq,
   PoolResizeResp,
+  PoolScrubReq,
+  PoolScrubResp,
   PoolSelfHealEvalReq,
   PoolUpgradeReq,
 } from '@daos/proto/mgmt/pool';
@@ -35,6 +37,7 @@ import { svcTarget } from './pool_call.js';
 import { mgmtPoolExtend, mgmtPoolReint } from './pool_members.js';
 import { mgmtPoolResize } from './pool_resize.js';
 import { poolRollbackMethod } from './pool_rollback.js';
+import { poolScrub } from './scrub_call.js';
 
 /** dRPC methods that change which ranks and targets a pool uses, and what follows from that; by method id. */
 export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
@@ -98,6 +101,7 @@ export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
         return {};
       }),
     ],
+    [MgmtMethod.POOL_SCRUB, drpcMethod('POOL_SCRUB', PoolScrubReq, PoolScrubResp, (request) => poolScrub(xs, request))],
     [
       MgmtMethod.POOL_SELF_HEAL_EVAL,
       drpcMethod('POOL_SELF_HEAL_EVAL', PoolSelfHealEvalReq, DaosResp, async (request) => {

@@ -1,6 +1,7 @@
-import type { Iod } from '@daos/common';
+import { isDaosError, type Iod } from '@daos/common';
 
 import { fetchCells } from './ec/fetch.js';
+import { repairDkey } from './inspect_group.js';
 import type { DcObject } from './object.js';
 import { fetchFrom, type ObjFetched, type ObjFetchOptions } from './shard_fetch.js';
 
@@ -17,5 +18,14 @@ export function dcObjFetch(
   into: readonly (Uint8Array | undefined)[] = [],
   options: ObjFetchOptions = {},
 ): Promise<ObjFetched[]> {
-  return obj.erasure ? fetchCells(obj, dkey, iods, into, options) : fetchFrom(obj, dkey, iods, into, options);
+  const fetch = obj.erasure ? fetchCells : fetchFrom;
+  // Each shard may be corrupt in another place, which only their servers can put together.
+  return fetch(obj, dkey, iods, into, options).catch(async (error: unknown) => {
+    if (!isOfCorruption(error) || obj.objectClass.groupSize === 1 || !(await repairDkey(obj, dkey, options))) throw error;
+    return fetch(obj, dkey, iods, into, options);
+  });
+}
+
+function isOfCorruption(error: unknown): boolean {
+  return isDaosError(error, 'CSUM') || (isDaosError(error, 'DATA_LOSS') && isDaosError(error.cause, 'CSUM'));
 }

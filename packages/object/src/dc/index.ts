@@ -54,4 +54,5 @@ export {
 export { dcTxExpect, dcTxRely } from './tx/modify.js';
 export { dcTxRun, type TxRunOptions } from './tx/run.js';
 export { DcTx, type TxOptions, type TxState } from './tx/tx.js';
-export { dcObjVerify } from './verify.js';
+export { dcObjInspect, dcObjVerify } from './verify.js';
+export type { ObjVerdict } from './inspect_group.js';

@@ -39,7 +39,7 @@ export async function dcObjRepair(obj: DcObject, options: RepairOptions = {}): P
 }
 
 /** All polls for a group go to its first shard in service. */
-function coordinatorsOf(obj: DcObject): ShardTarget {
+export function coordinatorsOf(obj: DcObject): ShardTarget {
   const address: ShardTarget['address'] = (group) => {
     const place = obj.placesOf(group).find(isReadable);
     if (!place) throw new DaosError('DATA_LOSS', `no shard of group ${group} of ${obj.subject} is in service`);

@@ -1,6 +1,7 @@
 import type { RpcReply } from '@daos/cart';
 import { DaosError, type EpochRange, type ObjectId, type Uuid } from '@daos/common';
-import type { VosListParams, VosPage } from '@daos/vos';
+import { dsContShard } from '@daos/container/ds';
+import { vosShardObjects, type VosListParams, type VosPage } from '@daos/vos';
 import { vosChanges } from '@daos/vos/internal';
 
 import { BOUND_DKEY, isBounded } from '../bound.js';
@@ -144,7 +145,13 @@ interface OidPage extends ObjAnswer {
 export function serveOids(target: ObjTarget, request: Incoming): RpcReply<OidPage> | Promise<RpcReply<OidPage>> {
   const { input } = request;
   return target.read(request, (admitted) => {
-    const page = admitted.handle.container.listObjects(rangeOf(input, admitted), limitOf(input), input.anchor, admitted.dtx);
+    const { container } = admitted.handle;
+    if (input.head.flags & ObjFlag.ALL_STORED)
+      return dsContShard(target.xs, input.head.pool, input.head.container, (vos) => {
+        const { items, next } = vosShardObjects(vos, limitOf(input), input.anchor);
+        return { output: { oids: items.map(({ oid }) => oid.oid), next, ...answerOf(admitted, admitted.epoch) } };
+      });
+    const page = container.listObjects(rangeOf(input, admitted), limitOf(input), input.anchor, admitted.dtx);
     const reply = { output: { oids: page.items.map((unit) => unit.oid), next: page.next, ...answerOf(admitted, admitted.epoch) } };
     const durable = admitted.handle.container.readIsDurable();
     return durable ? durable.then(() => reply) : reply;

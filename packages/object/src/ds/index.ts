@@ -51,7 +51,7 @@ import { earlierLeasesOver } from './lease/target_leases.js';
 import { type OpMeter } from './metrics.js';
 import { servePunch } from './punch.js';
 import { serveBoundQuery, serveKeyToAnchor, serveLife, serveQuery, serveStripeQuery } from './query.js';
-import { startRepairs } from './repair/start_repairs.js';
+import { startRepairs } from './repair/serve_repairs.js';
 import { FETCH_CLASS, ITEMS_CLASS, UPDATE_CLASS } from './request_class.js';
 import { serveAcquire, serveClientEnded, serveGrant, serveSession } from './session/serve_session.js';
 import { serveDump } from './small/dump.js';

@@ -54,6 +54,8 @@ export const ObjFlag = {
   DKEY_OUTCOMES: 1 << 30,
   /** Not in DAOS: a listing of extents shows an empty array as one extent without records. */
   EMPTY_ARRAY: 1 << 30,
+  /** Not in DAOS: a listing of objects includes the punched ones that are still stored. Servers up to 0.7.0 ignore it. */
+  ALL_STORED: 1 << 30,
 } as const;
 
 /** Descriptors of one request; akeys of one punch. */

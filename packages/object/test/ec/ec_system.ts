@@ -81,10 +81,10 @@ export class EcSystem {
     } as unknown as DcCont;
   }
 
-  static async start(engines: number): Promise<EcSystem> {
+  static async start(engines: number, chunkBytes = CHUNK_BYTES): Promise<EcSystem> {
     const targets = await VosTargets.create(engines, { hasOneRank: false });
     // as containers have it unless they say otherwise, with chunks that cells and extents cut
-    targets.checksum = { type: ChecksumType.CRC32, chunkBytes: CHUNK_BYTES, serverVerify: true };
+    targets.checksum = { type: ChecksumType.CRC32, chunkBytes, serverVerify: true };
     return new EcSystem(targets);
   }
 

@@ -1,7 +1,8 @@
 import { readFileSync } from 'node:fs';
 
-import { dcObjVerify } from '../../src/dc/index.js';
+import { GroupState } from '../../src/rpc/verify.js';
 import { EcSystem } from '../ec/ec_system.js';
+import { LocalGroup } from '../verify/local_group.js';
 import { subsetsOf } from './explorer.js';
 import { Group, describe as textOf } from './group.js';
 import { CELL_RECORDS, Op, type State } from './operations.js';
@@ -33,6 +34,8 @@ describe.each(SAMPLES)('$className with $fault', ({ className, outcome, state, s
     return system.targets.clockOf(0).get();
   }
 
+  const verify = () => new LocalGroup(system, group.object).verify();
+
   /** The different results of reads from all sufficient subsets. */
   async function reads(): Promise<string[]> {
     const epoch = await now();
@@ -50,14 +53,14 @@ describe.each(SAMPLES)('$className with $fault', ({ className, outcome, state, s
       group.beginRebuild();
       await group.finishRebuild(await now(), []);
     } else {
-      await expect(dcObjVerify(group.object)).rejects.toMatchObject({ der: 'MISMATCH' });
+      expect((await verify()).finding?.state).toBe(GroupState.INCONSISTENT);
       const epoch = await now();
       expect(await group.repair(epoch, epoch)).toMatchObject({ isAmbiguous: outcome === 'reported', isLost: false });
       // with --force
       if (outcome === 'reported') await group.repair(epoch, 0n);
     }
     expect(await reads()).toEqual([textOf(state)]);
-    await dcObjVerify(group.object);
+    expect((await verify()).finding).toBeUndefined();
   });
 
   it('loses no further write without a repair', async () => {

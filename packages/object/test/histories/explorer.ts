@@ -5,6 +5,7 @@ import { forEachLimit } from '@daos/gurt';
 import { AggregateFlag } from '@daos/vos';
 
 import { EcSystem } from '../ec/ec_system.js';
+import { LocalGroup } from '../verify/local_group.js';
 import { Group, describe } from './group.js';
 import { CELL_RECORDS, FURTHER_WRITES, nameOf, type History } from './operations.js';
 
@@ -173,6 +174,7 @@ class Batch {
     await this.each(async (group, _, index) => {
       const stored = await group.stored(points);
       outcomes[index] = `${stored.map((upTo) => upTo(Infinity)).join()} ${group.states.map(describe).join()}`;
+      if (explorer.isNew(`verified ${outcomes[index]} ${views.join()}`)) await this.verify(group, when);
       for (const view of views) {
         const wanted = describe(group.states[view] ?? {});
         for (const cells of explorer.subsets) {
@@ -184,6 +186,13 @@ class Batch {
       }
     });
     return outcomes;
+  }
+
+  private async verify(group: Group, when: string): Promise<void> {
+    const verifier = new LocalGroup(this.system, group.object);
+    verifier.snapshots = [...new Set(this.snapshotEpochs)];
+    const { finding, isPartial } = await verifier.verify();
+    if (finding || isPartial) throw new Error(`${when}, the verifier reports: ${finding?.detail ?? 'a key that it cannot verify'}`);
   }
 
   private async reachPoint(): Promise<void> {

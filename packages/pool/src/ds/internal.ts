@@ -23,3 +23,7 @@ export type { PoolRollback, RollbackOptions };
 export function dsPoolAcceptRollback(xs: Xstream, pool: Uuid, options: RollbackOptions): Promise<PoolRollback> {
   return xs.tls(POOL_SYSTEM).restores.accept(pool, options);
 }
+
+export { dsPoolSvcScrub } from './membership/client.js';
+export type { PoolDamage, PoolScrub } from './service/pool_scrub.js';
+export { DamageState, ScrubAction, type PoolDeviceErrors, type PoolScrubCounts, type PoolScrubRun } from '../scrub_rpc.js';

@@ -58,7 +58,7 @@ export const Space = {
  * Second byte of META keys. `DATA_GENERATION` reuses the key of the first format of the log position, with another length: releases that
  * do not maintain the generation delete that key when they open the index.
  */
-export const Meta = { LOG: 0, DATA_GENERATION: 0, COUNTERS: 1, SCRUBBED: 2, LEVELS: 3 } as const;
+export const Meta = { LOG: 0, DATA_GENERATION: 0, COUNTERS: 1, SCRUBBED: 2, LEVELS: 3, SCRUB_STATE: 4 } as const;
 
 /** Second byte of VEA keys. */
 export const VeaRow = { DESCRIPTOR: 0, CHUNK: 1, WORDS: 2, HINT: 3 } as const;

@@ -47,6 +47,8 @@ export type PassResult = 'idle' | 'completed' | 'ended';
  * have them: if not now, in a later pass. When the count reaches the threshold the drain of the target is asked for, and the
  * scrubber is done for good, whether that begins or not. The pass goes on after a value that cannot be read, and then ends with
  * that error.
+ *
+ * @deprecated Engines scrub with the verifier of `@daos/rebuild`, which also compares the shards of a group.
  */
 export class Scrubber {
   readonly statistics = new ScrubStatistics();

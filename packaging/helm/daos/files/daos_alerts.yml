@@ -41,8 +41,21 @@ groups:
         annotations:
           summary: 'A container is unavailable. Run: dmg pool query {{ $labels.pool }}'
 
+      - alert: DaosPoolDataLost
+        expr: max by (job, pool) (engine_pool_svc_lost_objects) > 0
+        labels: {severity: critical}
+        annotations:
+          summary: 'Pool {{ $labels.pool }} has data without an intact copy. For the files, run: daos health check'
+
   - name: daos-redundancy
     rules:
+      - alert: DaosPoolDataDamaged
+        expr: max by (job, pool) (engine_pool_svc_damaged_objects) > 0
+        for: 5m
+        labels: {severity: warning}
+        annotations:
+          summary: 'Pool {{ $labels.pool }} has corrupt copies, or copies that disagree. For the files, run: daos health check'
+
       - alert: DaosPoolDegraded
         expr: max by (job, pool) (engine_pool_svc_degraded) == 1
         for: 5m

@@ -45,7 +45,7 @@ export const BACKUP: CliVerb = {
 
 export const CHECK: CliVerb = {
   name: 'check',
-  description: 'verify the checksums of all objects, and compare their replicas and parity',
+  description: 'verify the checksums, replicas and parity of all objects, also in snapshots',
   options: [
     PATH_OPTION,
     SNAPSHOT,
@@ -55,6 +55,14 @@ export const CHECK: CliVerb = {
   ],
   args: CONTAINER_ARGUMENTS,
   run: async (context) => (await import('../check.js')).run(context),
+};
+
+export const LIST_DAMAGE: CliVerb = {
+  name: 'list-damage',
+  description: 'list the files and objects that are known to be damaged or lost',
+  options: [PATH_OPTION],
+  args: CONTAINER_ARGUMENTS,
+  run: async (context) => (await import('../list_damage.js')).run(context),
 };
 
 export const CLONE: CliVerb = {

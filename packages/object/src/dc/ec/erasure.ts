@@ -1,8 +1,9 @@
-import { DaosError, dkeyToEcStart, type ErasureCode, type ObjectClass } from '@daos/common';
+import { DaosError, dkeyToEcStart, objectIdClass, type ErasureCode, type ObjectClass, type UnitOid } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
 import { erasureCodeOf } from '../../ec/code.js';
 import { Stripes } from '../../ec/stripes.js';
+import { objectIdClassBits } from '../../key_flavours.js';
 import { isReadable, leaderOf, type ReplicaSource } from '../replicas.js';
 
 /**
@@ -71,4 +72,10 @@ export class Erasure {
     const missing = this.stripes.cellCount - members.size;
     if (missing > this.parityCells.length) throw new DaosError('IO', `${missing} shards of a group of ${subject} are not in service`);
   }
+}
+
+/** Undefined for a replicated object. */
+export function erasureOf({ oid, layoutVersion }: Omit<UnitOid, 'shard'>, cellRecords: number): Erasure | undefined {
+  const objectClass = objectIdClass(oid);
+  return objectClass.kind === 'ec' ? new Erasure(objectIdClassBits(oid) >>> 24, objectClass, layoutVersion, cellRecords) : undefined;
 }

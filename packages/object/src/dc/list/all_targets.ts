@@ -18,6 +18,8 @@ const DISPENSABLE_TIMEOUT_MS = 5000;
 export interface TargetListing<Page> {
   readonly rpc: RpcDef<ObjEnumerateIn, Page>;
   readonly epochLo: Epoch;
+  /** `ObjFlag` bits. */
+  readonly flags?: number;
   readonly options: ObjOptions;
 }
 
@@ -105,7 +107,7 @@ async function listPage<Page extends AnyPage>(
   target: PoolTarget,
   anchor: Uint8Array | undefined,
   lost: LostDomains,
-  { rpc, epochLo, options }: TargetListing<Page>,
+  { rpc, epochLo, flags = 0, options }: TargetListing<Page>,
 ): Promise<CallResult<Page> | undefined> {
   const isDispensable = lost.mayGrow;
   const { timeoutMs = OPERATION_TIMEOUT_MS } = options;
@@ -115,7 +117,7 @@ async function listPage<Page extends AnyPage>(
       group: 0,
       write: false,
       rpc,
-      flags: 0,
+      flags,
       apiFlags: 0,
       options: isDispensable ? { ...options, timeoutMs: Math.min(timeoutMs, DISPENSABLE_TIMEOUT_MS) } : options,
       make: (head) => ({ head, epochLo, limit: PAGE_ITEMS_MAX, anchor }),

@@ -1,7 +1,7 @@
 import { ObjectType, objectIdToString, type Epoch, type ObjectId } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
-import { OBJ_CHANGE_LIST, OBJ_OID_LIST } from '../../rpc.js';
+import { OBJ_CHANGE_LIST, OBJ_OID_LIST, ObjFlag } from '../../rpc.js';
 import { objectIdClassBits } from '../../key_flavours.js';
 import type { ObjOptions } from '../retry.js';
 import { listAllTargets } from './all_targets.js';
@@ -19,9 +19,13 @@ export interface ChangedObject {
  * All objects of a container that hold data, each once, target after target. Not a snapshot, unless at an epoch: objects made or punched
  * meanwhile may or may not appear. All ids are remembered until the end. Throws as `listAllTargets`.
  */
-export async function* dcObjListAll(cont: DcCont, options: ObjOptions = {}): AsyncIterable<ObjectId> {
+export async function* dcObjListAll(
+  cont: DcCont,
+  options: ObjOptions & { readonly includesPunched?: boolean | undefined } = {},
+): AsyncIterable<ObjectId> {
+  const flags = options.includesPunched ? ObjFlag.ALL_STORED : 0;
   const seen = new Set<string>();
-  for await (const { output } of listAllTargets(cont, { rpc: OBJ_OID_LIST, epochLo: 0n, options })) {
+  for await (const { output } of listAllTargets(cont, { rpc: OBJ_OID_LIST, epochLo: 0n, flags, options })) {
     for (const oid of output.oids) {
       const text = objectIdToString(oid);
       if (seen.has(text) || isInternal(oid)) continue;

@@ -43,13 +43,18 @@ export class PoolRules {
 
   /** DER_NONEXIST when the container is gone, DER_BUSY when there is no map yet. */
   async of(container: Uuid): Promise<ObjectRules> {
+    const { redundancyLevel: faultLevel, cellRecords } = await dsContPlacement(this.xs, this.pool, container);
+    return { placement: await this.current(), faultLevel, cellRecords };
+  }
+
+  /** DER_BUSY when there is no map yet. */
+  async current(): Promise<Placement> {
     const { xs, pool } = this;
-    const { redundancyLevel: faultLevel, cellRecords } = await dsContPlacement(xs, pool, container);
     if (this.placement?.map.version !== this.mapVersion) {
       const known = await xs.onSystem<Uuid, KnownMap | undefined>(POOL_MAP, pool);
       if (!known) throw new DaosError('BUSY', `this target has not received the map of pool ${pool} yet`);
       this.placement = poolPlacement(PoolMap.decode(known.bytes, known.version));
     }
-    return { placement: this.placement, faultLevel, cellRecords };
+    return this.placement;
   }
 }

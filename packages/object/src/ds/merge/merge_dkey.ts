@@ -1,11 +1,10 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { DaosError, EPOCH_MAX, IodType, objectIdClass, type Epoch, type UnitOid } from '@daos/common';
+import { DaosError, EPOCH_MAX, IodType, type Epoch, type UnitOid } from '@daos/common';
 import { assert } from '@daos/gurt';
 import type { KeyFlavours, VosHistoryRow, VosShardPart, VosVersion } from '@daos/vos';
 
-import { Erasure } from '../../dc/ec/erasure.js';
-import { objectIdClassBits } from '../../key_flavours.js';
+import { erasureOf, type Erasure } from '../../dc/ec/erasure.js';
 import { PartPacker } from '../ec/restore/packer.js';
 import type { DkeyHistory } from '../ec/restore/settled.js';
 import type { AkeyPlan } from './akey_plan.js';
@@ -67,9 +66,7 @@ class DkeyMerge {
     private readonly group: MergedGroup,
     private readonly key: Uint8Array,
   ) {
-    const { oid, layoutVersion } = group.unit;
-    const objectClass = objectIdClass(oid);
-    if (objectClass.kind === 'ec') this.erasure = new Erasure(objectIdClassBits(oid) >>> 24, objectClass, layoutVersion, group.cellRecords);
+    this.erasure = erasureOf(group.unit, group.cellRecords);
     this.reader = new GroupReader(group.read, key, this.erasure, group.shards.length);
   }
 

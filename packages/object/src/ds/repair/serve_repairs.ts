@@ -1,4 +1,5 @@
 import { IodType } from '@daos/common';
+import { dsContShard, dsContSuspect } from '@daos/container/ds';
 import { ReqType } from '@daos/engine';
 import { checkServer } from '@daos/pool/ds';
 import { vosShardExport } from '@daos/vos';
@@ -7,7 +8,17 @@ import { OBJ_HISTORY_READ, OBJ_VALUE_READ } from '../../rpc.js';
 import type { WithShard } from '../ec/encode/serve.js';
 import { objectOf, type ObjTarget } from '../target.js';
 
-/** Serves other targets that have damaged values. */
+/** Has the scrubber verify what reads find damaged, and serves other targets that repair values. */
+export function startRepairs(target: ObjTarget): void {
+  const { xs } = target;
+  serveRepairs(target, (pool, container, work) => dsContShard(xs, pool, container, work));
+  target.onSuspect = (head, dkey) => {
+    const { unit: oid, flavours } = objectOf(head, head);
+    dsContSuspect(xs, head, { oid, flavours, dkey });
+  };
+}
+
+/** Only engines of 0.7.0 call OBJ_VALUE_READ. */
 export function serveRepairs({ xs }: ObjTarget, withShard: WithShard): void {
   xs.handle(
     OBJ_VALUE_READ,

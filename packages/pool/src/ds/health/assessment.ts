@@ -6,13 +6,14 @@ import { rebuildIsStopped, type PoolHealth, type PoolProblem, type PoolRebuildSt
 import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import { isOutAfterFailure, type RankReturn } from '../membership/return_plan.js';
 import type { ContainerState } from '../service/container_state.js';
+import { damageProblems, deviceErrors, suspectDevices } from './damage.js';
 import {
-  containerTolerance,
   isDegraded,
   lacksReplicas,
   quorumTolerance,
   serviceTolerance,
   serviceToleranceExpected,
+  verifiedTolerance,
   weakenedContainers,
   type ToleranceFacts,
 } from './tolerance.js';
@@ -53,10 +54,13 @@ const PROBLEM_FINDERS = [
   excludedRanks,
   queuedRanks,
   uncleanContainers,
+  suspectDevices,
+  damageProblems,
   idleServiceReplicas,
   shortfalls,
   interruptedRollbacks,
   excludedDevices,
+  deviceErrors,
   missedSnapshots,
   runningRollbacks,
   expiringCertificates,
@@ -66,7 +70,7 @@ const PROBLEM_FINDERS = [
 export function assessHealth(facts: HealthFacts): PoolHealth {
   const { management } = facts;
   const containers = facts.containers
-    .map((state) => ({ name: nameOf(state), redundancyFactor: state.redundancyFactor, failures: containerTolerance(facts, state) }))
+    .map((state) => ({ name: nameOf(state), redundancyFactor: state.redundancyFactor, failures: verifiedTolerance(facts, state) }))
     .sort((a, b) => a.failures - b.failures || (a.name < b.name ? -1 : 1));
   return {
     isDegraded: isDegraded(facts),

@@ -22,6 +22,7 @@ export function toleranceFacts(service: PoolService, tx: RdbTx, deadRanks: reado
     map: service.map,
     deadRanks,
     retiredRanks: poolRetiredRanks(tx),
+    damage: service.scrub?.damage,
     serviceRanks: service.serviceRanks(),
     serviceFactor: poolPropNumber(tx, PoolProp.SVC_REDUN_FAC),
   };

@@ -1,10 +1,11 @@
 import { TAG_SYSTEM } from '@daos/cart';
-import { isDaosError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import { DrpcModule, SrvMethod } from '@daos/drpc';
 import { MsHealthResp } from '@daos/proto/srv/srv';
 
 import { POOL_QUERY_HEALTH } from '../../membership_rpc.js';
 import { POOL_TGT_QUERY_MAP } from '../../rpc.js';
+import { POOL_SCRUB, ScrubAction } from '../../scrub_rpc.js';
 import { POOL_REBUILD_NONE, type PoolHealth } from '../../types.js';
 import { serveOnlyCopies } from '../devices/only_copy.js';
 import { faultyDevicesOf, serveFaultyDevices } from '../faults/faulty_devices.js';
@@ -15,6 +16,7 @@ import { poolLabel } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolSystem } from '../system.js';
 import { assessHealth, type HealthFacts } from './assessment.js';
+import { scrubStatusOf } from './damage.js';
 import { ranksInUse, toleranceFacts } from './facts.js';
 
 const PROBE_TIMEOUT_MS = 3000;
@@ -25,6 +27,14 @@ export function serveHealth(system: PoolSystem): void {
   servePoolRpc(system, POOL_QUERY_HEALTH, async (context) => {
     await checkPoolHandle(context);
     return { body: await poolHealth(system, context.service) };
+  });
+  servePoolRpc(system, POOL_SCRUB, async (context) => {
+    const { service, body, fromServer } = context;
+    await checkPoolHandle(context);
+    if (body.action !== ScrubAction.QUERY && !fromServer) throw new DaosError('NO_PERM', 'only an administrator can control a scrub');
+    if (!service.scrub) throw new DaosError('NOSYS', 'this engine has no scrubber');
+    await service.scrub.act(body.action);
+    return { body: await service.read((tx) => scrubStatusOf({ damage: service.scrub?.damage, containers: service.listContainers(tx) })) };
   });
 }
 
@@ -39,6 +49,7 @@ async function poolHealth(system: PoolSystem, service: PoolService): Promise<Poo
     idleReplicas(service),
     managementReplicas(system),
     service.duties?.reintegration.pending(),
+    service.scrub?.act(ScrubAction.QUERY),
   ]);
   if (idle.missing.length > 0) service.duties?.upkeep.request();
   return service.read((tx) =>

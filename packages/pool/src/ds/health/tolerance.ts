@@ -4,6 +4,7 @@ import { isInService } from '@daos/common/internal';
 import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import type { IdleReplicas } from '../replicas/idle_replicas.js';
 import type { ContainerState } from '../service/container_state.js';
+import type { PoolDamage } from '../service/pool_scrub.js';
 
 /** What decides how many more failures a pool tolerates. */
 export interface ToleranceFacts {
@@ -16,6 +17,7 @@ export interface ToleranceFacts {
   readonly idleReplicas?: IdleReplicas;
   /** Undefined where the ranks were not asked. */
   readonly faultyDevices?: readonly FaultyDevice[];
+  readonly damage?: PoolDamage | undefined;
   /** The property `svc_rf`. */
   readonly serviceFactor: number;
   readonly containers: readonly ContainerState[];
@@ -56,6 +58,16 @@ export function containerTolerance(facts: Outages, container: ContainerState): n
   const exposed = map.targets.some(isNew) ? failed : Math.min(failed, container.tolerance);
   const serving = domains.filter((targets) => targets.some((target) => isInService(target) && !isDead(target))).length;
   return Math.max(-1, Math.min(container.tolerance - exposed, serving - 1));
+}
+
+/** As `containerTolerance`, less what is known or suspected to be corrupt. Damage alone makes no container unavailable. */
+export function verifiedTolerance(facts: Outages & Pick<ToleranceFacts, 'damage'>, container: ContainerState): number {
+  const { objects = [], suspects = [], omittedState = 0 } = facts.damage ?? {};
+  const intact = containerTolerance(facts, container);
+  const unverified = containerTolerance({ ...facts, deadRanks: [...facts.deadRanks, ...suspects.map(({ rank }) => rank)] }, container);
+  const outages = container.tolerance - unverified;
+  const left = objects.flatMap((object) => (object.container === container.uuid ? object.failures - outages : []));
+  return Math.min(intact, Math.max(0, Math.min(omittedState > 0 ? 0 : unverified, ...left)));
 }
 
 /**

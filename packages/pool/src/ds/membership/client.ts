@@ -21,6 +21,7 @@ import {
   type RankTargets,
 } from '../../membership_rpc.js';
 import { POOL_QUERY } from '../../rpc.js';
+import { POOL_SCRUB, type PoolScrubStatus } from '../../scrub_rpc.js';
 import type { PoolHealth } from '../../types.js';
 import type { PoolSvcTarget } from '../api.js';
 import { svcAnswer, svcCall } from '../svc_call.js';
@@ -142,4 +143,9 @@ function wire(targets: readonly RankTargets[]): { rank: number; targets: readonl
 /** Where and why the pool's rebuild failed; empty when that is unknown. */
 export async function dsPoolSvcRebuildFailure(xs: Xstream, pool: PoolSvcTarget): Promise<string> {
   return (await svcCall(xs, pool, POOL_REBUILD_FAILURE, {})).detail;
+}
+
+/** See `POOL_SCRUB`. */
+export function dsPoolSvcScrub(xs: Xstream, pool: PoolSvcTarget, action: number): Promise<PoolScrubStatus> {
+  return svcCall(xs, pool, POOL_SCRUB, { action });
 }

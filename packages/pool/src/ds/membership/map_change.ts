@@ -1,11 +1,12 @@
 import { ComponentStatus, DaosError, MapOp, PoolProp, type PoolMap, type PoolTarget } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 import { getLogger } from '@daos/gurt';
 import type { RdbTx } from '@daos/rdb';
 
 import type { PoolMapChange } from '../../membership_rpc.js';
 import { deviceUnder } from '../faults/faulty_devices.js';
 import { checkJoining } from '../level/engines.js';
-import { REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
+import { REINT_DATA_SYNC, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
 import type { PoolService, Written } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
 import { absencesLoad, absencesUpdate } from './absences.js';
@@ -41,7 +42,13 @@ export async function poolChangeTargets(service: PoolService, op: OpId, change: 
   return service.reintegrationLock.write(async () => {
     const prepared = await prepareReturning(service, change);
     await service.targetsPrepared(namedTargets(service.map, prepared));
-    return write(prepared);
+    const returning = namedTargets(service.map, prepared).filter(isExcluded);
+    const result = await write(prepared);
+    // An administrator may have excluded them for damaged storage, and what they have kept is not copied again.
+    const isDataSync = await service.read((tx) => BigInt(poolPropNumber(tx, PoolProp.REINT_MODE)) === REINT_DATA_SYNC);
+    if (change.source === 'admin' && isDataSync && returning.length > 0)
+      await service.scrub?.verifyRanks(byRank(returning).map(({ rank }) => rank));
+    return result;
   });
 }
 

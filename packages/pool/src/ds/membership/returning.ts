@@ -4,7 +4,7 @@ import { isExcluded, isServing } from '@daos/common/internal';
 import type { RankTargets } from '../../membership_rpc.js';
 import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import { checkJoining } from '../level/engines.js';
-import { REINT_INCREMENTAL, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
+import { poolPropNumber } from '../service/pool_props.js';
 import type { ContainerAudit } from '../service/pool_rebuild.js';
 import type { PoolService } from '../service/pool_service.js';
 import { absencesLoad } from './absences.js';
@@ -41,7 +41,7 @@ export async function prepareReturning(service: PoolService, change: TargetsChan
  * Prepares excluded targets for their reintegration:
  * 1. Their ranks receive the pool map. One that was away still has the map in which it served.
  * 2. Unclean containers learn whether the targets bring their data back. This needs what step 3 deletes.
- * 3. The targets delete what will be copied again. They keep replicas that may be, or become, the only ones.
+ * 3. The targets delete what will be copied again. They keep their replicas, which may be the only intact ones.
  *
  * DER_RF while a rank is away that may have the only other replicas, DER_NONEXIST for a rank without the pool's storage.
  */
@@ -49,8 +49,7 @@ async function prepareTargets(service: PoolService, change: TargetsChange, fault
   const { map, rebuild } = service;
   const returning = namedTargets(map, change).filter(isExcluded);
   if (!rebuild || returning.length === 0) return;
-  const { mode, isAutomatic, absences } = await service.read((tx) => ({
-    mode: BigInt(poolPropNumber(tx, PoolProp.REINT_MODE)),
+  const { isAutomatic, absences } = await service.read((tx) => ({
     isAutomatic: poolPropNumber(tx, PoolProp.AUTO_REINTEGRATE) !== 0,
     absences: absencesLoad(tx),
   }));
@@ -75,12 +74,9 @@ async function prepareTargets(service: PoolService, change: TargetsChange, fault
     isTrusted ? rebuild.audit(ranks, containers) : Promise.resolve([]);
   await service.targetsReturning(returning, audit);
 
-  const isUnrebuilt = returning.every((target) => target.status === DOWN && absent.includes(target));
-  // Only a comparison shows that a target of a read-only pool has missed nothing.
-  const isIncremental = change.source === 'detection' || mode === REINT_INCREMENTAL || mode === REINT_NO_DATA_SYNC || isUnrebuilt;
   // Stale replicas are deleted only as they are replaced, so a target that left the pool full may have no room for the first copy.
   const hadNoRoom = rebuild.status.errorStatus === NO_SPACE;
-  await rebuild.discard(ranks, { keepsReplicas: faultySource !== undefined || (isIncremental && outdated.length === 0 && !hadNoRoom) });
+  await rebuild.discard(ranks, { keepsReplicas: faultySource !== undefined || (outdated.length === 0 && !hadNoRoom) });
   // A target that stays out is refilled, or compared with its sources, whenever it returns.
   const emptied = outdated.filter((rank) => !map.hasServingTarget(rank));
   await Promise.all(emptied.map(async (rank) => service.duties?.failures?.watch.discarded(rank)));

@@ -10,6 +10,8 @@ export interface ContainerState extends PoolContainer {
   readonly healthyVersion: number;
   /** `recovering`: it becomes healthy if the failed targets return with its data. `manual`: only its owner can set it healthy. */
   readonly unclean: 'recovering' | 'manual' | undefined;
+  /** Scheduled scrubs leave it out. */
+  readonly isScrubDisabled?: boolean;
   /** A scheduled snapshot that is still due, or whose time has passed. */
   readonly missedSnapshot?: { readonly name: string; readonly isOverdue: boolean } | undefined;
   /** An unfinished rollback or restore: the snapshot that clients read meanwhile, and its host while its handle is open. */

@@ -42,6 +42,8 @@ export const PoolKey = {
   REBUILD_HOLD: rdbStringKey('rebuild_hold_v1'),
   /** See `revertedFailures`. */
   REVERTED_FAILURES: rdbStringKey('reverted_failures_v1'),
+  /** Scrubs, damaged objects and the errors of devices: see `ScrubRecord` of `@daos/rebuild`. */
+  DAMAGE: rdbStringKey('damage_v1'),
 } as const;
 
 export const PATH_ROOT: RdbPath = RDB_ROOT;

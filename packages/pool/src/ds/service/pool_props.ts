@@ -56,8 +56,8 @@ const ELSEWHERE: readonly number[] = [PoolProp.ACL, PoolProp.SVC_LIST];
 const FIXED: readonly number[] = [PoolProp.EC_PDA, PoolProp.RP_PDA, PoolProp.PERF_DOMAIN, PoolProp.SVC_OPS_ENABLED];
 const REDUN_FAC_DEFAULT = 3;
 /** Targets come and go with what they hold; nothing is written meanwhile. */
+export const REINT_DATA_SYNC = 0n;
 export const REINT_NO_DATA_SYNC = 1n;
-export const REINT_INCREMENTAL = 2n;
 
 /** Undefined where the pool has no label. */
 export function poolLabel(tx: RdbQueries): string | undefined {

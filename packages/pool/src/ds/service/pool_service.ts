@@ -18,6 +18,7 @@ import { LeaderDuties } from './leader_duties.js';
 import type { MapDelta } from './map_transfer.js';
 import type { ContainerState } from './container_state.js';
 import type { AuditTargets, PoolRebuild } from './pool_rebuild.js';
+import type { PoolScrub } from './pool_scrub.js';
 import { OpFault } from './op_fault.js';
 import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from './layout.js';
 import { noteRevertedFailures } from './reverted_failures.js';
@@ -73,6 +74,7 @@ export interface PoolServiceExtension {
   readonly movesData?: boolean;
   /** What moves data, as the administrator sees it. */
   readonly rebuild?: PoolRebuild;
+  readonly scrub?: PoolScrub;
   /** Containers with replicas that another map would cost data all the same. */
   containersAtRisk?(tx: RdbTx, map: PoolMap, redundancyMin?: number): Uuid[];
   /** `tx` stores the map `next`, which says that all data has moved. */
@@ -172,6 +174,10 @@ export class PoolService implements RsvcLeader {
 
   get rebuild(): PoolRebuild | undefined {
     return this.extensions.find(({ rebuild }) => rebuild)?.rebuild;
+  }
+
+  get scrub(): PoolScrub | undefined {
+    return this.extensions.find(({ scrub }) => scrub)?.scrub;
   }
 
   /** The term in which this replica leads, or led last. */

@@ -2,8 +2,10 @@ import { ComponentStatus, type PoolMap, type Uuid } from '@daos/common';
 import { isExcluded } from '@daos/common/internal';
 import { telemetry } from '@daos/gurt';
 
+import { DamageState } from '../../scrub_rpc.js';
 import { FAULT_KINDS, type Fault } from '../faults/problems.js';
-import { containerTolerance, isDegraded, serviceTolerance, type ToleranceFacts } from '../health/tolerance.js';
+import { scrubStatusOf } from '../health/damage.js';
+import { isDegraded, serviceTolerance, verifiedTolerance, type ToleranceFacts } from '../health/tolerance.js';
 import { withoutRetired } from '../membership/retirement.js';
 
 /** What the metrics tell of a pool's service. */
@@ -64,9 +66,17 @@ export class ServiceMetrics {
     if (map.version === this.judged.mapVersion && performance.now() - this.judged.atMs < HEALTH_AGE_MS_MAX) return;
     this.judged = { atMs: performance.now(), mapVersion: map.version };
     const facts = tolerance();
-    const failures = facts.containers.reduce((least, one) => Math.min(least, containerTolerance(facts, one)), serviceTolerance(facts));
+    const failures = facts.containers.reduce((least, one) => Math.min(least, verifiedTolerance(facts, one)), serviceTolerance(facts));
     this.gauge('degraded', 'Data redundancy: 0 normal, 1 degraded', Number(isDegraded(facts)));
     this.gauge('failures_tolerated', 'Failures that the service and all containers tolerate; negative if one is unavailable', failures);
+    const { objects, omittedState } = scrubStatusOf(facts);
+    const count = (state: number): number => objects.filter((object) => object.state === state).length + Number(omittedState === state);
+    this.gauge('lost_objects', 'Objects with data that has no intact copy', count(DamageState.LOST));
+    this.gauge(
+      'damaged_objects',
+      'Objects with an unrepaired copy, or copies that disagree',
+      count(DamageState.DAMAGED) + count(DamageState.INCONSISTENT),
+    );
   }
 
   private gauge(name: string, description: string, value: number): void {

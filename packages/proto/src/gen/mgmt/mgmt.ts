@@ -53,6 +53,8 @@ import {
   PoolReintResp,
   PoolResizeReq,
   PoolResizeResp,
+  PoolScrubReq,
+  PoolScrubResp,
   PoolSelfHealEvalReq,
   PoolSetPropReq,
   PoolSetPropResp,
@@ -318,6 +320,15 @@ export const MgmtSvcService = {
     requestDeserialize: (value: Buffer): PoolRebuildStopReq => PoolRebuildStopReq.decode(value),
     responseSerialize: (value: DaosResp): Buffer => Buffer.from(DaosResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
+  },
+  poolScrub: {
+    path: "/mgmt.MgmtSvc/PoolScrub" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: PoolScrubReq): Buffer => Buffer.from(PoolScrubReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): PoolScrubReq => PoolScrubReq.decode(value),
+    responseSerialize: (value: PoolScrubResp): Buffer => Buffer.from(PoolScrubResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): PoolScrubResp => PoolScrubResp.decode(value),
   },
   poolSelfHealEval: {
     path: "/mgmt.MgmtSvc/PoolSelfHealEval" as const,
@@ -628,6 +639,7 @@ export interface MgmtSvcServer extends UntypedServiceImplementation {
   poolUpgrade: handleUnaryCall<PoolUpgradeReq, DaosResp>;
   poolRebuildStart: handleUnaryCall<PoolRebuildStartReq, DaosResp>;
   poolRebuildStop: handleUnaryCall<PoolRebuildStopReq, DaosResp>;
+  poolScrub: handleUnaryCall<PoolScrubReq, PoolScrubResp>;
   poolSelfHealEval: handleUnaryCall<PoolSelfHealEvalReq, DaosResp>;
   getAttachInfo: handleUnaryCall<GetAttachInfoReq, GetAttachInfoResp>;
   listPools: handleUnaryCall<ListPoolsReq, ListPoolsResp>;

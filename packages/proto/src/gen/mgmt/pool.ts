@@ -417,6 +417,70 @@ export interface PoolRebuildStopReq {
   svcRanks: number[];
 }
 
+/** Not in DAOS: controls the scrub of a pool, and reports its known damage. */
+export interface PoolScrubReq {
+  sys: string;
+  id: string;
+  svcRanks: number[];
+  action: PoolScrubReq_Action;
+}
+
+export enum PoolScrubReq_Action {
+  QUERY = 0,
+  START = 1,
+  STOP = 2,
+  CLEAR_ERRORS = 3,
+}
+
+export interface PoolScrubResp {
+  status: number;
+  /** The running scrub, or else the last one. Scheduled passes are not reported. */
+  run:
+    | PoolScrubResp_Run
+    | undefined;
+  /** The worst first. */
+  objects: PoolScrubResp_Object[];
+  /** The worst state of the objects that did not fit into the list; empty if there are none. */
+  omittedState: string;
+  devices: PoolScrubResp_Device[];
+}
+
+export interface PoolScrubResp_Run {
+  /** running, done or stopped */
+  state: string;
+  /** request, errors, reintegration or overflow */
+  reason: string;
+  /** Empty: the whole pool. */
+  ranks: number[];
+  /** Unix time. */
+  startedMs: bigint;
+  seconds: number;
+  /** An object counts once on each target that has a shard of it. */
+  objects: bigint;
+  totalObjects: bigint;
+  bytes: bigint;
+  /** Corrupt values. */
+  repaired: bigint;
+  /** Redundancy groups of which a shard or a key could not be read. */
+  unverified: bigint;
+}
+
+export interface PoolScrubResp_Object {
+  container: string;
+  label: string;
+  oid: string;
+  /** damaged, inconsistent or lost */
+  state: string;
+}
+
+export interface PoolScrubResp_Device {
+  rank: number;
+  uuid: string;
+  checksumErrors: bigint;
+  ioErrors: bigint;
+  repaired: bigint;
+}
+
 export interface PoolSelfHealEvalReq {
   sys: string;
   id: string;
@@ -5532,6 +5596,631 @@ export const PoolRebuildStopReq: MessageFns<PoolRebuildStopReq> = {
     message.id = object.id ?? "";
     message.force = object.force ?? false;
     message.svcRanks = object.svcRanks?.map((e) => e) || [];
+    return message;
+  },
+};
+
+function createBasePoolScrubReq(): PoolScrubReq {
+  return { sys: "", id: "", svcRanks: [], action: 0 };
+}
+
+export const PoolScrubReq: MessageFns<PoolScrubReq> = {
+  encode(message: PoolScrubReq, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.sys !== "") {
+      writer.uint32(10).string(message.sys);
+    }
+    if (message.id !== "") {
+      writer.uint32(18).string(message.id);
+    }
+    if (message.svcRanks.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.svcRanks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.action !== 0) {
+      writer.uint32(32).int32(message.action);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolScrubReq {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolScrubReq();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.sys = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.id = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.svcRanks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.svcRanks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.action = reader.int32() as any;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolScrubReq>): PoolScrubReq {
+    return PoolScrubReq.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolScrubReq>): PoolScrubReq {
+    const message = createBasePoolScrubReq();
+    message.sys = object.sys ?? "";
+    message.id = object.id ?? "";
+    message.svcRanks = object.svcRanks?.map((e) => e) || [];
+    message.action = object.action ?? 0;
+    return message;
+  },
+};
+
+function createBasePoolScrubResp(): PoolScrubResp {
+  return { status: 0, run: undefined, objects: [], omittedState: "", devices: [] };
+}
+
+export const PoolScrubResp: MessageFns<PoolScrubResp> = {
+  encode(message: PoolScrubResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.status !== 0) {
+      writer.uint32(8).int32(message.status);
+    }
+    if (message.run !== undefined) {
+      PoolScrubResp_Run.encode(message.run, writer.uint32(18).fork()).join();
+    }
+    for (const v of message.objects) {
+      PoolScrubResp_Object.encode(v!, writer.uint32(26).fork()).join();
+    }
+    if (message.omittedState !== "") {
+      writer.uint32(34).string(message.omittedState);
+    }
+    for (const v of message.devices) {
+      PoolScrubResp_Device.encode(v!, writer.uint32(42).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolScrubResp {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolScrubResp();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.status = reader.int32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.run = PoolScrubResp_Run.decode(reader, reader.uint32());
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.objects.push(PoolScrubResp_Object.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.omittedState = reader.string();
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.devices.push(PoolScrubResp_Device.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolScrubResp>): PoolScrubResp {
+    return PoolScrubResp.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolScrubResp>): PoolScrubResp {
+    const message = createBasePoolScrubResp();
+    message.status = object.status ?? 0;
+    message.run = (object.run !== undefined && object.run !== null)
+      ? PoolScrubResp_Run.fromPartial(object.run)
+      : undefined;
+    message.objects = object.objects?.map((e) => PoolScrubResp_Object.fromPartial(e)) || [];
+    message.omittedState = object.omittedState ?? "";
+    message.devices = object.devices?.map((e) => PoolScrubResp_Device.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBasePoolScrubResp_Run(): PoolScrubResp_Run {
+  return {
+    state: "",
+    reason: "",
+    ranks: [],
+    startedMs: 0n,
+    seconds: 0,
+    objects: 0n,
+    totalObjects: 0n,
+    bytes: 0n,
+    repaired: 0n,
+    unverified: 0n,
+  };
+}
+
+export const PoolScrubResp_Run: MessageFns<PoolScrubResp_Run> = {
+  encode(message: PoolScrubResp_Run, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.state !== "") {
+      writer.uint32(10).string(message.state);
+    }
+    if (message.reason !== "") {
+      writer.uint32(18).string(message.reason);
+    }
+    if (message.ranks.length !== 0) {
+      writer.uint32(26).fork();
+      for (const v of message.ranks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.startedMs !== 0n) {
+      if (BigInt.asUintN(64, message.startedMs) !== message.startedMs) {
+        throw new globalThis.Error("value provided for field message.startedMs of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.startedMs);
+    }
+    if (message.seconds !== 0) {
+      writer.uint32(40).uint32(message.seconds);
+    }
+    if (message.objects !== 0n) {
+      if (BigInt.asUintN(64, message.objects) !== message.objects) {
+        throw new globalThis.Error("value provided for field message.objects of type uint64 too large");
+      }
+      writer.uint32(48).uint64(message.objects);
+    }
+    if (message.totalObjects !== 0n) {
+      if (BigInt.asUintN(64, message.totalObjects) !== message.totalObjects) {
+        throw new globalThis.Error("value provided for field message.totalObjects of type uint64 too large");
+      }
+      writer.uint32(56).uint64(message.totalObjects);
+    }
+    if (message.bytes !== 0n) {
+      if (BigInt.asUintN(64, message.bytes) !== message.bytes) {
+        throw new globalThis.Error("value provided for field message.bytes of type uint64 too large");
+      }
+      writer.uint32(64).uint64(message.bytes);
+    }
+    if (message.repaired !== 0n) {
+      if (BigInt.asUintN(64, message.repaired) !== message.repaired) {
+        throw new globalThis.Error("value provided for field message.repaired of type uint64 too large");
+      }
+      writer.uint32(72).uint64(message.repaired);
+    }
+    if (message.unverified !== 0n) {
+      if (BigInt.asUintN(64, message.unverified) !== message.unverified) {
+        throw new globalThis.Error("value provided for field message.unverified of type uint64 too large");
+      }
+      writer.uint32(80).uint64(message.unverified);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolScrubResp_Run {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolScrubResp_Run();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.reason = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag === 24) {
+              message.ranks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 26) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ranks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.startedMs = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.seconds = reader.uint32();
+            continue;
+          }
+          case 6: {
+            if (tag !== 48) {
+              break;
+            }
+
+            message.objects = reader.uint64() as bigint;
+            continue;
+          }
+          case 7: {
+            if (tag !== 56) {
+              break;
+            }
+
+            message.totalObjects = reader.uint64() as bigint;
+            continue;
+          }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.bytes = reader.uint64() as bigint;
+            continue;
+          }
+          case 9: {
+            if (tag !== 72) {
+              break;
+            }
+
+            message.repaired = reader.uint64() as bigint;
+            continue;
+          }
+          case 10: {
+            if (tag !== 80) {
+              break;
+            }
+
+            message.unverified = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolScrubResp_Run>): PoolScrubResp_Run {
+    return PoolScrubResp_Run.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolScrubResp_Run>): PoolScrubResp_Run {
+    const message = createBasePoolScrubResp_Run();
+    message.state = object.state ?? "";
+    message.reason = object.reason ?? "";
+    message.ranks = object.ranks?.map((e) => e) || [];
+    message.startedMs = (object.startedMs !== undefined && object.startedMs !== null) ? BigInt(object.startedMs) : 0n;
+    message.seconds = object.seconds ?? 0;
+    message.objects = (object.objects !== undefined && object.objects !== null) ? BigInt(object.objects) : 0n;
+    message.totalObjects = (object.totalObjects !== undefined && object.totalObjects !== null)
+      ? BigInt(object.totalObjects)
+      : 0n;
+    message.bytes = (object.bytes !== undefined && object.bytes !== null) ? BigInt(object.bytes) : 0n;
+    message.repaired = (object.repaired !== undefined && object.repaired !== null) ? BigInt(object.repaired) : 0n;
+    message.unverified = (object.unverified !== undefined && object.unverified !== null)
+      ? BigInt(object.unverified)
+      : 0n;
+    return message;
+  },
+};
+
+function createBasePoolScrubResp_Object(): PoolScrubResp_Object {
+  return { container: "", label: "", oid: "", state: "" };
+}
+
+export const PoolScrubResp_Object: MessageFns<PoolScrubResp_Object> = {
+  encode(message: PoolScrubResp_Object, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.container !== "") {
+      writer.uint32(10).string(message.container);
+    }
+    if (message.label !== "") {
+      writer.uint32(18).string(message.label);
+    }
+    if (message.oid !== "") {
+      writer.uint32(26).string(message.oid);
+    }
+    if (message.state !== "") {
+      writer.uint32(34).string(message.state);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolScrubResp_Object {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolScrubResp_Object();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.container = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.label = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.oid = reader.string();
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.state = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolScrubResp_Object>): PoolScrubResp_Object {
+    return PoolScrubResp_Object.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolScrubResp_Object>): PoolScrubResp_Object {
+    const message = createBasePoolScrubResp_Object();
+    message.container = object.container ?? "";
+    message.label = object.label ?? "";
+    message.oid = object.oid ?? "";
+    message.state = object.state ?? "";
+    return message;
+  },
+};
+
+function createBasePoolScrubResp_Device(): PoolScrubResp_Device {
+  return { rank: 0, uuid: "", checksumErrors: 0n, ioErrors: 0n, repaired: 0n };
+}
+
+export const PoolScrubResp_Device: MessageFns<PoolScrubResp_Device> = {
+  encode(message: PoolScrubResp_Device, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.rank !== 0) {
+      writer.uint32(8).uint32(message.rank);
+    }
+    if (message.uuid !== "") {
+      writer.uint32(18).string(message.uuid);
+    }
+    if (message.checksumErrors !== 0n) {
+      if (BigInt.asUintN(64, message.checksumErrors) !== message.checksumErrors) {
+        throw new globalThis.Error("value provided for field message.checksumErrors of type uint64 too large");
+      }
+      writer.uint32(24).uint64(message.checksumErrors);
+    }
+    if (message.ioErrors !== 0n) {
+      if (BigInt.asUintN(64, message.ioErrors) !== message.ioErrors) {
+        throw new globalThis.Error("value provided for field message.ioErrors of type uint64 too large");
+      }
+      writer.uint32(32).uint64(message.ioErrors);
+    }
+    if (message.repaired !== 0n) {
+      if (BigInt.asUintN(64, message.repaired) !== message.repaired) {
+        throw new globalThis.Error("value provided for field message.repaired of type uint64 too large");
+      }
+      writer.uint32(40).uint64(message.repaired);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolScrubResp_Device {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolScrubResp_Device();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.rank = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.uuid = reader.string();
+            continue;
+          }
+          case 3: {
+            if (tag !== 24) {
+              break;
+            }
+
+            message.checksumErrors = reader.uint64() as bigint;
+            continue;
+          }
+          case 4: {
+            if (tag !== 32) {
+              break;
+            }
+
+            message.ioErrors = reader.uint64() as bigint;
+            continue;
+          }
+          case 5: {
+            if (tag !== 40) {
+              break;
+            }
+
+            message.repaired = reader.uint64() as bigint;
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolScrubResp_Device>): PoolScrubResp_Device {
+    return PoolScrubResp_Device.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolScrubResp_Device>): PoolScrubResp_Device {
+    const message = createBasePoolScrubResp_Device();
+    message.rank = object.rank ?? 0;
+    message.uuid = object.uuid ?? "";
+    message.checksumErrors = (object.checksumErrors !== undefined && object.checksumErrors !== null)
+      ? BigInt(object.checksumErrors)
+      : 0n;
+    message.ioErrors = (object.ioErrors !== undefined && object.ioErrors !== null) ? BigInt(object.ioErrors) : 0n;
+    message.repaired = (object.repaired !== undefined && object.repaired !== null) ? BigInt(object.repaired) : 0n;
     return message;
   },
 };

@@ -73,6 +73,7 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
       slots,
       isHeld: () => this.holds > 0,
       beforeCopying: (signal) => service.rebuildPrepared(signal),
+      takeLosses: () => service.scrub?.takeRebuildLosses() ?? 0,
       tell: (event) => tell(xs, service.uuid, event),
     });
     this.leader = leader;

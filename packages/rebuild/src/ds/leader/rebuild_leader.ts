@@ -40,6 +40,8 @@ export interface RebuildLeaderOptions {
   readonly isHeld?: () => boolean;
   /** See `PoolServiceExtension.rebuildPrepared`. */
   readonly beforeCopying?: (signal: AbortSignal) => Promise<Epoch>;
+  /** See `PoolScrub.takeRebuildLosses`. */
+  readonly takeLosses?: () => number;
 }
 
 interface Current {
@@ -272,20 +274,27 @@ export class RebuildLeader {
       return this.agenda.request(0);
     }
     assert(!this.record.isUnclean, 'the partial copies of an earlier run are deleted before copying starts');
+    if (this.failedVersion === 0) this.lastError = undefined;
     if (this.failedVersion !== version) tell({ kind: 'started', version });
     const onReady = async (): Promise<Epoch | undefined> => {
       const changedUpTo = await this.options.beforeCopying?.(current.ended.signal);
       await this.save({ isUnclean: true });
       this.mayEnginesCopy = true;
+      this.options.takeLosses?.();
       return changedUpTo;
     };
     await conductRun({ ...this.params(current), onReady });
     assert(this.record.isUnclean, 'the obligation to delete partial copies is stored before any is made');
-    await this.changeMap(current, { op: MapOp.FINISH_REBUILD, version, targets });
+    // What has no intact copy cannot be waited for, so the run finishes, but not with success.
+    const isLossy = (this.options.takeLosses?.() ?? 0) > 0;
+    const loss = isLossy
+      ? new DaosError('DATA_LOSS', "all was copied, except data without an intact copy: see the pool's health")
+      : undefined;
+    await this.changeMap(current, { op: MapOp.FINISH_REBUILD, version, targets }, loss);
     this.retryMs = RETRY_MS;
-    this.lastError = undefined;
+    this.lastError = loss;
     this.failedVersion = 0;
-    tell({ kind: 'finished', version });
+    tell(loss ? { kind: 'failed', version, error: loss.message } : { kind: 'finished', version });
   }
 
   private async clean(current: Current): Promise<void> {

@@ -15,7 +15,7 @@ import {
 } from '@daos/common';
 import { isInService } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
-import { isDamaged } from '@daos/object/internal';
+import { chooseBytes, isSound, joinHoldings, replicaOffers, sameCellOffers, versionsOverlap, type Holding } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
 import { reportOnlyCopy } from '@daos/pool/internal';
 import { vosHistoryRows, type VosContainer, type VosExported, type VosHistoryRow, type VosVersion } from '@daos/vos';
@@ -25,7 +25,6 @@ import { REBUILD_KEPT_SINCE } from '../../rpc.js';
 import type { RunContext } from '../target/run_context.js';
 import { flavoursOf } from '../target/serve_reads.js';
 import type { ShardReads } from '../target/shard_reads.js';
-import { findCoded, findReplicated, joinHoldings, overlaps, type FoundValue, type Holding } from './value_search.js';
 
 /** A damaged value in a part. */
 interface Wanted {
@@ -60,7 +59,7 @@ export class ShardSalvage {
 
   /** The part, with the bytes of those damaged values that can be found. */
   async repair(part: VosExported): Promise<VosExported> {
-    const repairs = new Map<number, FoundValue>();
+    const repairs = new Map<number, VosVersion>();
     for (let wanted of damagedByDkey(part)) {
       const epochs = wanted.map(({ version }) => version.epoch).sort((a, b) => Number(a - b));
       wanted = await this.search(wanted, { lo: epochs[0] ?? 0n, hi: epochs.at(-1) ?? 0n }, repairs);
@@ -131,8 +130,8 @@ export class ShardSalvage {
   }
 
   /** Looks for values of one dkey in a range of epochs, and returns those that are still missing. */
-  private async search(values: readonly Wanted[], epr: EpochRange, repairs: Map<number, FoundValue>): Promise<Wanted[]> {
-    const find = objectIdIsErasureCoded(this.unit.oid) ? findCoded : findReplicated;
+  private async search(values: readonly Wanted[], epr: EpochRange, repairs: Map<number, VosVersion>): Promise<Wanted[]> {
+    const offersOf = objectIdIsErasureCoded(this.unit.oid) ? sameCellOffers : replicaOffers;
     const missing = new Map(values.map((value): [Wanted, Holding[]] => [value, []]));
     const owned = new Map<Wanted, Holding>();
     for (const place of await this.holders()) {
@@ -147,11 +146,10 @@ export class ShardSalvage {
         const own = hasAllMissed && owned.get(value);
         const joined = own && joinHoldings(own, holding);
         const holdings = [...(missing.get(value) ?? []), holding, ...(joined ? [joined] : [])];
-        const found = find(value.version, holdings);
+        const choice = chooseBytes(value.version, offersOf(value.version, holdings));
         missing.set(value, holdings);
-        if (!found) continue;
-        repairs.set(value.position, found);
-        missing.delete(value);
+        if (choice.repaired.length > 0 || choice.missing.length === 0) repairs.set(value.position, choice.version);
+        if (choice.missing.length === 0) missing.delete(value);
       }
     }
     return [...missing.keys()];
@@ -212,9 +210,8 @@ export class ShardSalvage {
           holdings.set(value, { versions: [], completeUntil });
         }
       } else if (row.kind === 'value') {
-        const covered = ofAkey.filter(({ version }) => overlaps(version, row.version));
-        const verified = { ...row.version, isDamaged: covered.length > 0 && isDamaged(row.version) };
-        for (const value of covered) holdings.get(value)?.versions.push(verified);
+        const covered = ofAkey.filter(({ version }) => versionsOverlap(version, row.version));
+        for (const value of covered) holdings.get(value)?.versions.push(row.version);
       }
     }
     return holdings;
@@ -255,7 +252,7 @@ function damagedByDkey(part: VosExported): Iterable<Wanted[]> {
   for (const [position, row] of vosHistoryRows(part).entries()) {
     if (row.kind === 'dkey') dkey = row.key;
     else if (row.kind === 'akey') akey = row.key;
-    else if (row.kind === 'value' && row.version.isDamaged && dkey && akey) {
+    else if (row.kind === 'value' && !isSound(row.version) && dkey && akey) {
       const values = found.get(keyName(dkey)) ?? [];
       values.push({ position, dkey, akey, version: row.version });
       found.set(keyName(dkey), values);

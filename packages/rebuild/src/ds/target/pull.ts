@@ -38,12 +38,15 @@ import { flavoursOf } from './serve_reads.js';
 import { ShardReads } from './shard_reads.js';
 import type { SourceLists } from './source_lists.js';
 import { Turns } from './turns.js';
+import { CopiedDkeys, CopyVerifier } from './verify_copy.js';
 
 /**
  * Objects that are copied at a time: so many small ones share the trips to their source and to the disk. With 512, most of what they need outlives
  * several garbage collections, and each costs twice the processor time. `ShardReads` bounds the memory.
  */
 const OBJECTS_MAX = 128;
+/** Each holds a few MiB on every member of its group. */
+const VERIFIED_MAX = 16;
 const { UP, UPIN } = ComponentStatus;
 
 const log = getLogger('rebuild');
@@ -54,6 +57,7 @@ type CopyOrigin = Pick<VosShardCopy, 'settled' | 'read' | 'digests' | 'outdated'
 /** Fills the shards that this target is to have: reads its work lists, and copies each from where it can be read. */
 export class Pull {
   private readonly slots = new Semaphore(OBJECTS_MAX);
+  private readonly verifying = new Semaphore(VERIFIED_MAX);
   private readonly turns: Turns;
   private readonly reads: ShardReads;
   private readonly indexReads: ShardReads;
@@ -61,6 +65,9 @@ export class Pull {
   private readonly outlineReads: ShardReads;
   private readonly lost: LostShards;
   private readonly outdated: OutdatedCells;
+  private readonly verifier: CopyVerifier;
+  /** Of the shards that are being filled, over all attempts. */
+  private readonly copied = new Map<MissingShardMessage, CopiedDkeys>();
   private readonly copying = new Set<Promise<void>>();
   /** By container: until when what is here goes before a copy; undefined: the container is gone. */
   private readonly settled = new Map<Uuid, Promise<bigint | undefined>>();
@@ -77,6 +84,7 @@ export class Pull {
     this.outlineReads = new ShardReads(xs, pool, run, clients, REBUILD_READ_OUTLINE);
     this.lost = new LostShards(context);
     this.outdated = new OutdatedCells(context);
+    this.verifier = new CopyVerifier(context);
   }
 
   /** Resolves when all shards are filled. Reports a failure at once, and throws the first when nothing goes on any more. */
@@ -108,6 +116,7 @@ export class Pull {
       })
       .finally(() => {
         this.slots.release();
+        this.copied.delete(shard);
         this.copying.delete(copying);
       });
     this.copying.add(copying);
@@ -120,6 +129,10 @@ export class Pull {
     while (!this.failure) {
       try {
         await this.fillOnce(shard);
+        const { container, oidHi: hi, oidLo: lo, layoutVersion } = shard;
+        const copied = this.copied.get(shard);
+        if (copied)
+          await this.verifying.run(() => this.verifier.verify(container, { oid: { hi, lo }, shard: shard.shard, layoutVersion }, copied));
         return;
       } catch (error) {
         // destroyed meanwhile, here or there
@@ -142,7 +155,7 @@ export class Pull {
     }
     const salvage = this.salvageOf(shard);
     const attempts = places.map((source) => ({ source, copy: (vos: VosContainer) => this.copyFrom(vos, shard, source, settled, true) }));
-    // what is damaged everywhere is copied as it is: readers are told, and nothing else of the object is lost
+    // what is damaged everywhere is copied as it is, and then repaired chunk by chunk
     for (const source of places) {
       attempts.push({
         source,
@@ -307,8 +320,14 @@ export class Pull {
     const { counts, settings } = context;
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
     const retry = context.patience();
+    const copied = this.copied.get(shard) ?? new CopiedDkeys();
+    this.copied.set(shard, copied);
     const { records, bytes } = await vosShardCopy(vos, {
       ...from,
+      read: (request) => {
+        if (!request.anchor && !request.withoutData) copied.add(request.dkeys);
+        return from.read(request);
+      },
       oid: { oid, shard: shard.shard, layoutVersion: shard.layoutVersion },
       flavours: flavoursOf(oid),
       epoch: settings.epoch,

@@ -1,7 +1,8 @@
-import { DaosError, IodType, iodChecksumsVerify, isDaosError, recxChecksumsVerify, type Epoch } from '@daos/common';
+import { DaosError, type Epoch, type IodType } from '@daos/common';
 import type { VosMark, VosVersion } from '@daos/vos';
 import { MINOR_RESTATED } from '@daos/vos/internal';
 
+import { isSound } from '../../repair/chunks.js';
 import { over, sorted, type Piece } from './pieces.js';
 
 /** What a shard has of one akey, in a range of epochs. */
@@ -118,14 +119,6 @@ function apart(pieces: readonly Piece[]): readonly Piece[] {
   return isApart ? pieces : pieces.reduce<readonly Piece[]>((seen, piece) => over(seen, [piece]), []);
 }
 
-export function isDamaged({ recx, size, data, checksums, isDamaged: isKnown = false }: VosVersion): boolean {
-  if (isKnown || !checksums || size === 0) return isKnown;
-  try {
-    if (recx) recxChecksumsVerify(recx, size, data, checksums);
-    else iodChecksumsVerify({ akey: new Uint8Array(0), type: IodType.SINGLE, size, recxs: [] }, data, checksums);
-    return false;
-  } catch (error) {
-    if (isDaosError(error, 'CSUM')) return true;
-    throw error;
-  }
+export function isDamaged(version: VosVersion): boolean {
+  return !isSound(version);
 }

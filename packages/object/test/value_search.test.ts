@@ -2,7 +2,8 @@ import { ChecksumType, recxChecksums } from '@daos/common';
 import type { VosVersion } from '@daos/vos';
 import { MINOR_MAX } from '@daos/vos/internal';
 
-import { findCoded, findReplicated, joinHoldings, type Holding } from '../../src/ds/salvage/value_search.js';
+import { chooseBytes } from '../src/ds/repair/choose_bytes.js';
+import { joinHoldings, replicaOffers, sameCellOffers, type Holding } from '../src/ds/repair/value_search.js';
 
 function written(epoch: number, idx: number, text: string): VosVersion {
   return { epoch: BigInt(epoch), minor: 1, recx: { idx: BigInt(idx), nr: BigInt(text.length) }, size: 1, data: Buffer.from(text) };
@@ -12,9 +13,10 @@ const summed = (one: VosVersion): VosVersion => ({ ...one, checksums: recxChecks
 const holding = (...versions: VosVersion[]): Holding => ({ versions });
 const until5 = (...versions: VosVersion[]): Holding => ({ versions, completeUntil: 5n });
 
-function search(wanted: VosVersion, holdings: Holding[], find = findReplicated): string | undefined {
-  const found = find({ ...wanted, data: new Uint8Array(wanted.data.length), isDamaged: true }, holdings);
-  return found && Buffer.from(found.data).toString();
+function search(wanted: VosVersion, holdings: Holding[], offersOf = replicaOffers): string | undefined {
+  const damaged = { ...wanted, data: new Uint8Array(wanted.data.length), isDamaged: true };
+  const { missing, version } = chooseBytes(damaged, offersOf(damaged, holdings));
+  return missing.length === 0 ? Buffer.from(version.data).toString() : undefined;
 }
 
 describe('a value of which only the index record is left', () => {
@@ -47,6 +49,6 @@ describe('a value of which only the index record is left', () => {
 
   it('is taken from its own epoch only if it is erasure-coded', () => {
     const held = [holding(written(1, 0, 'ab'), written(1, 2, 'cd'))];
-    expect([1, 2].map((epoch) => search(written(epoch, 0, '????'), held, findCoded))).toEqual(['abcd', undefined]);
+    expect([1, 2].map((epoch) => search(written(epoch, 0, '????'), held, sameCellOffers))).toEqual(['abcd', undefined]);
   });
 });
