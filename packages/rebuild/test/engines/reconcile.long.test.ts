@@ -3,6 +3,7 @@ import { dcContCreateSnapshot, dcContDestroy } from '@daos/container/dc';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 import { dcObjFetch, dcObjPunch, dcObjPunchDkey, dcObjUpdate, dcObjVerify, type DcObject } from '@daos/object/dc';
+import type { ShardPlace } from '@daos/placement';
 import type { DcPool } from '@daos/pool/dc';
 import { dsPoolSvcDrain, dsPoolSvcSetProp } from '@daos/pool/ds';
 import { jest } from '@jest/globals';
@@ -185,6 +186,24 @@ describe('reconciling ranks that were restored from different moments', () => {
     }
     await dcObjVerify(obj);
     expect(await dkeysOf(obj)).toEqual(['--p', '-pp', 'pcp', 'ppp']);
+  });
+
+  it('keeps the intact bytes of an older image where those of the newer one are corrupt', async () => {
+    const obj = images.object('RP_2G1');
+    const bytes = Buffer.from(seededRandom(1).bytes(2 * CELL_BYTES));
+    await dcObjUpdate(obj, DKEY, [STRIPE], [bytes]);
+    const [older, newer] = obj.placesOf(0) as [ShardPlace, ShardPlace];
+    await images.take(older.rank);
+    await dcObjUpdate(obj, DKEY, [single(1)], [Buffer.from('x')]);
+    await images.restore();
+    await engines.damage(newer.rank, newer.target, images.cont.uuid, {
+      oid: obj.oid,
+      shard: newer.shard,
+      layoutVersion: images.cont.objectVersion,
+    });
+    await images.reconcile();
+    await dcObjVerify(obj);
+    expect(bytes.equals(await getStripe(obj))).toBe(true);
   });
 
   it('does not take a shard for deleted that an image lacks because it predates a rebuild', async () => {

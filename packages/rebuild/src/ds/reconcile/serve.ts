@@ -19,6 +19,7 @@ import {
 import { vosDkeyDiscard, vosShardOverwrite } from '@daos/vos/internal';
 
 import * as rpcs from '../../reconcile_rpc.js';
+import { withOwnBytes } from '../salvage/damaged_values.js';
 import { flavoursOf } from '../target/serve_reads.js';
 import { ObjectCalls, partOf, type SessionId } from './calls.js';
 import { Sessions, type Session } from './sessions.js';
@@ -149,7 +150,7 @@ function serveWrites(xs: Xstream, serve: Serve): void {
         flavours: flavoursOf(unit.oid),
         epoch: EPOCH_MAX,
         settled: 0n,
-        read: (request) => object.read(source, request),
+        read: async (request) => withOwnBytes(vos, unit, await object.read(source, request)),
         ...(!keepsOwn && { digests: (request) => object.digests(source, request) }),
         retry: (error) => (isDaosError(error, 'OVERLOAD_RETRY') && session.isOpen ? pause(BUSY_PAUSE_MS) : Promise.reject(error as Error)),
       });

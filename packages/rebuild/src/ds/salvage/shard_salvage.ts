@@ -6,7 +6,6 @@ import {
   IodType,
   isDaosError,
   objectIdClass,
-  objectIdIsErasureCoded,
   objectIdToString,
   type Epoch,
   type EpochRange,
@@ -15,24 +14,17 @@ import {
 } from '@daos/common';
 import { isInService } from '@daos/common/internal';
 import { RasId, RasSeverity, RasType, raiseRas } from '@daos/engine';
-import { chooseBytes, isSound, joinHoldings, replicaOffers, sameCellOffers, versionsOverlap, type Holding } from '@daos/object/internal';
+import { chooseBytes, joinHoldings, versionsOverlap, type Holding } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
 import { reportOnlyCopy } from '@daos/pool/internal';
 import { vosHistoryRows, type VosContainer, type VosExported, type VosHistoryRow, type VosVersion } from '@daos/vos';
-import { keyName, vosPartRepair } from '@daos/vos/internal';
+import { vosPartRepair } from '@daos/vos/internal';
 
 import { REBUILD_KEPT_SINCE } from '../../rpc.js';
 import type { RunContext } from '../target/run_context.js';
 import { flavoursOf } from '../target/serve_reads.js';
 import type { ShardReads } from '../target/shard_reads.js';
-
-/** A damaged value in a part. */
-interface Wanted {
-  readonly position: number;
-  readonly dkey: Uint8Array;
-  readonly akey: Uint8Array;
-  readonly version: VosVersion;
-}
+import { damagedByDkey, offersFor, type Wanted } from './damaged_values.js';
 
 type Lost = Pick<Wanted, 'dkey' | 'akey'> & Pick<VosVersion, 'epoch' | 'recx'>;
 
@@ -131,7 +123,7 @@ export class ShardSalvage {
 
   /** Looks for values of one dkey in a range of epochs, and returns those that are still missing. */
   private async search(values: readonly Wanted[], epr: EpochRange, repairs: Map<number, VosVersion>): Promise<Wanted[]> {
-    const offersOf = objectIdIsErasureCoded(this.unit.oid) ? sameCellOffers : replicaOffers;
+    const offersOf = offersFor(this.unit);
     const missing = new Map(values.map((value): [Wanted, Holding[]] => [value, []]));
     const owned = new Map<Wanted, Holding>();
     for (const place of await this.holders()) {
@@ -243,20 +235,4 @@ export class ShardSalvage {
       }
     }
   }
-}
-
-function damagedByDkey(part: VosExported): Iterable<Wanted[]> {
-  const found = new Map<string, Wanted[]>();
-  let dkey: Uint8Array | undefined;
-  let akey: Uint8Array | undefined;
-  for (const [position, row] of vosHistoryRows(part).entries()) {
-    if (row.kind === 'dkey') dkey = row.key;
-    else if (row.kind === 'akey') akey = row.key;
-    else if (row.kind === 'value' && !isSound(row.version) && dkey && akey) {
-      const values = found.get(keyName(dkey)) ?? [];
-      values.push({ position, dkey, akey, version: row.version });
-      found.set(keyName(dkey), values);
-    }
-  }
-  return found.values();
 }
