@@ -1,11 +1,12 @@
 import { DaosError, PoolProp, isDaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
+import { ScrubAction } from '@daos/pool/internal';
 import { PoolQueryBit } from '@daos/pool/rpc';
 import type { MessageType } from '@daos/proto';
 import { DevManageResp, DevReplaceReq, NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
 import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolEvictReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
 import { PoolQueryReq, PoolQueryResp, PoolRebuildStartReq, PoolRebuildStopReq, PoolReintReq } from '@daos/proto/mgmt/pool';
-import { PoolRebuildStatus_State, PoolUpgradeReq } from '@daos/proto/mgmt/pool';
+import { PoolRebuildStatus_State, PoolScrubReq, PoolScrubResp, PoolUpgradeReq } from '@daos/proto/mgmt/pool';
 import { DaosResp } from '@daos/proto/mgmt/svc';
 import { InvariantError } from '@daos/simulation';
 
@@ -94,6 +95,28 @@ export class Administrator {
     await this.attempt(MgmtMethod.POOL_REBUILD_STOP, PoolRebuildStopReq, {});
     await this.sleep(ms);
     await this.attempt(MgmtMethod.POOL_REBUILD_START, PoolRebuildStartReq, {});
+  }
+
+  /** Starts a scrub, or joins the running one. A fault or the previous release may refuse that. */
+  async startScrub(): Promise<void> {
+    await this.call(MgmtMethod.POOL_SCRUB, PoolScrubReq, { action: ScrubAction.START }, PoolScrubResp).catch((error: unknown) => {
+      if (!isDaosError(error)) throw error;
+      this.cluster.log(`dmg: ${error.message}`);
+    });
+  }
+
+  /** For a healthy pool: a scrub has to end, and to verify all. */
+  async scrub(): Promise<void> {
+    const act = (action: number) => this.call(MgmtMethod.POOL_SCRUB, PoolScrubReq, { action }, PoolScrubResp);
+    const complete = async (action: number): Promise<PoolScrubResp> => {
+      let status = await act(action);
+      for (; status.run?.state === 'running'; status = await act(ScrubAction.QUERY)) await this.sleep(POLL_MS / 4);
+      return status;
+    };
+    await complete(ScrubAction.QUERY);
+    const { run, objects } = await complete(ScrubAction.START);
+    if (run?.state === 'done' && run.unverified === 0n && objects.length === 0) return;
+    throw new InvariantError(`a scrub is ${run?.state} with ${run?.unverified} unverified groups, and finds ${JSON.stringify(objects)}`);
   }
 
   /** A faulty device stays so until an administrator returns it to service. */

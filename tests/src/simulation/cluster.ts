@@ -21,6 +21,7 @@ const BUG = /assertion failed|AssertionError|TypeError|RangeError|ReferenceError
 const LOG_ORIGIN = / [\d/]+ [\d:.]+ \S+ \S+\]/;
 const REBUILD = /data movement is pending|started, covering data up to epoch/;
 const ONLY_COPY = /object (\S+) has values that exist only on a faulty device/;
+const FINDING = /the verifier reports object /;
 
 export type Host = SimProcess<never>;
 
@@ -32,6 +33,8 @@ export class Cluster {
   readonly excuses: Excuses;
   /** The objects for which an event has advised a repair, as `HI.LO`. */
   readonly objectsToRepair = new Set<string>();
+  /** Set by scenarios that damage data themselves. */
+  expectsDamage = false;
   /** Called when the pool map has changed so that data moves, and when an engine starts to move it. */
   onRebuild = (): void => undefined;
   /** The hosts on which the previous release is installed. */
@@ -57,6 +60,11 @@ export class Cluster {
     return this.servers.some(({ name }) => this.runsPrevious(name));
   }
 
+  /** Otherwise a finding of the verifier is a false alarm, or a fault of the protocols. */
+  private get mayBeDamaged(): boolean {
+    return this.expectsDamage || this.objectsToRepair.size > 0;
+  }
+
   runsPrevious(name: string): boolean {
     return this.previousHosts.has(name);
   }
@@ -76,6 +84,7 @@ export class Cluster {
       print: (text) => {
         this.log(`${host.name} ${text.replace(LOG_ORIGIN, '').trimEnd()}`);
         if (BUG.test(text)) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
+        if (FINDING.test(text) && !this.mayBeDamaged) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
         if (REBUILD.test(text)) this.onRebuild();
         const [, object] = ONLY_COPY.exec(text) ?? [];
         if (object === undefined) return;

@@ -58,6 +58,7 @@ export function restoreScenario(program: SimProgram, { onLog, onReport }: System
     faults: () => [],
     async run(simulation) {
       const cluster = new Cluster(simulation, program, settingsOf(simulation.seed), onLog);
+      cluster.expectsDamage = true;
       const counts = await failingOnRejections(simulation, () => restore(cluster));
       onReport({ virtualMs: simulation.nowMs, faults: [], ...counts, inherited: 0 });
     },
@@ -95,6 +96,10 @@ async function run(cluster: Cluster): Promise<Clients> {
         simulation.after(fault.at + 1, () => clients.expectWrites(endOf(fault) - fault.at - 2, hasFullDisk));
       for (const ms of [fault.at, endOf(fault)]) clients.burstAt(simulation.nowMs + ms);
     }
+    const [first] = faults;
+    // Just before a fault or just after it, so that the scrub meets it or its rebuild.
+    if (first && (simulation.seed + count) % 2 === 0)
+      simulation.after(count % 4 < 2 ? Math.max(0, first.at - 5) : endOf(first), () => void admin.startScrub());
     simulation.reach(HEALTHY);
     await simulation.runAsync(simulation.nowMs + Math.max(0, ...faults.map(endOf)) + 1);
     cluster.log('the faults have ended');
@@ -109,6 +114,7 @@ async function run(cluster: Cluster): Promise<Clients> {
   await simulation.complete('a call of a client', CALLS_MS_MAX, clients.stop());
   await simulation.complete('the recovery', Infinity, admin.untilHealthy());
   await simulation.complete('the final check', CALLS_MS_MAX, clients.check(admin.mayHaveLostPlainData));
+  if (!cluster.hasPreviousEngine) await simulation.complete('a scrub', CALLS_MS_MAX, admin.scrub());
   await simulation.complete('the count of the use', CALLS_MS_MAX, cluster.checkStoredUse());
   if (settings.isMixed) await new LostRank(cluster, admin, clients.first()).run();
   await simulation.complete('the destruction of the containers', CALLS_MS_MAX, clients.destroyContainers());

@@ -78,6 +78,7 @@ export class BrokenDevice {
       await this.admin.undoRemovals();
       await witness.read();
     });
+    if (this.settings.isQuiet) await this.awaitOtherRanks();
     if (this.isAlone) await this.eventually('writes fail beside one broken device', () => witness.write());
     await this.eventually('health does not name a faulty device', () => this.checkHealth());
     await this.repair();
@@ -87,6 +88,16 @@ export class BrokenDevice {
   async checkCopies(): Promise<void> {
     await this.witness.read();
     await this.witness.verify();
+  }
+
+  /** A rank that has failed beside the device would miss the witness's own writes. */
+  private async awaitOtherRanks(): Promise<void> {
+    await this.eventually('another rank does not return', async () => {
+      const disabled = (await this.admin.query()).disabledRanks;
+      if (disabled.match(/\d+/g)?.some((rank) => Number(rank) !== this.host.id)) throw new Error(`ranks ${disabled} are disabled`);
+    });
+    // Until then some target may lack the pool map with its return.
+    await this.admin.sleep(POLL_MS);
   }
 
   private async arm(): Promise<void> {
