@@ -1,5 +1,5 @@
 import { daosInit } from '@daos/client';
-import { ControlClient, loadControlConfig, poolScrub } from '@daos/control';
+import { ControlClient, loadControlConfig, poolList, poolScrub } from '@daos/control';
 import { damageSubject, dfsNameDamage } from '@daos/dfs/internal';
 import type { PoolScrubResp } from '@daos/proto/mgmt/pool';
 
@@ -13,17 +13,23 @@ const NAMES_AGE_MS_MAX = 60_000;
 
 /** An object that the pool has recorded. `subject` has its path or S3 key, if that was found in time. */
 export interface DamagedItem {
+  readonly pool: string;
   readonly container: string;
   readonly state: string;
   readonly subject: string;
 }
 
-let named: { readonly key: string; readonly atMs: number; readonly items: DamagedItem[] } | undefined;
+/** By pool. */
+const names = new Map<string, { readonly key: string; readonly atMs: number; readonly items: DamagedItem[] }>();
 
-/** Undefined if the pool does not reply. */
-export async function queryScrub(folder: SystemFolder, pool: string): Promise<PoolScrubResp | undefined> {
+/** The status of each pool that replies, by its name. */
+export async function queryScrubs(folder: SystemFolder): Promise<Map<string, PoolScrubResp>> {
   using client = new ControlClient(await loadControlConfig(folder.controlConfig));
-  return await poolScrub(client, pool, 'query', { timeoutMs: QUERY_TIMEOUT_MS }).catch(() => undefined);
+  const options = { timeoutMs: QUERY_TIMEOUT_MS };
+  const { pools = [] } = (await poolList(client, { noQuery: true }, options).catch(() => undefined)) ?? {};
+  const query = async (pool: string): Promise<[string, PoolScrubResp]> => [pool, await poolScrub(client, pool, 'query', options)];
+  const replies = await Promise.allSettled(pools.map(({ label, uuid }) => query(label || uuid)));
+  return new Map(replies.flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : [])));
 }
 
 /** Looks for the paths as the user who runs this, for at most `searchMs`. */
@@ -35,11 +41,12 @@ export async function damagedItems(
 ): Promise<DamagedItem[]> {
   const key = JSON.stringify([folder.dir, pool, objects]);
   if (objects.length === 0) return [];
+  const named = names.get(pool);
   if (named?.key === key && performance.now() - named.atMs < NAMES_AGE_MS_MAX) return named.items;
   const items = await search(folder, pool, AbortSignal.timeout(searchMs)).catch(() =>
-    objects.map(({ container, label, state, oid }) => ({ container: label || container, state, subject: `object ${oid}` })),
+    objects.map(({ container, label, state, oid }) => ({ pool, container: label || container, state, subject: `object ${oid}` })),
   );
-  named = { key, atMs: performance.now(), items };
+  names.set(pool, { key, atMs: performance.now(), items });
   return items;
 }
 
@@ -51,5 +58,10 @@ async function search(folder: SystemFolder, label: string, signal: AbortSignal):
   await using daos = await daosInit({ agentDir: folder.runDir });
   const pool = await daos.poolConnect(label, { mode: 'ro', signal });
   const objects = await dfsNameDamage(pool, (await pool.damage({ signal })).objects, signal);
-  return objects.map((object) => ({ container: object.label ?? object.container, state: object.state, subject: damageSubject(object) }));
+  return objects.map((object) => ({
+    pool: label,
+    container: object.label ?? object.container,
+    state: object.state,
+    subject: damageSubject(object),
+  }));
 }

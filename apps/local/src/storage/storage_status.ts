@@ -3,7 +3,7 @@ import { errorMessage } from '@daos/gurt';
 
 import { PROBE_TIMEOUT_MS } from '../clients/probes.js';
 import type { SystemFolder } from '../folder.js';
-import { damageText, damagedItems, queryScrub, type DamagedItem } from './damage.js';
+import { damageText, damagedItems, queryScrubs, type DamagedItem } from './damage.js';
 import { POOL_LABEL } from './defaults.js';
 import { storageReport, type StorageReport } from './storage_report.js';
 
@@ -30,15 +30,20 @@ export async function storageStatus(folder: SystemFolder, isRunning: boolean): P
   const queried = isRunning ? await queryPool(folder) : undefined;
   const info = typeof queried === 'string' ? undefined : queried;
   const pool = typeof queried === 'string' ? { error: queried } : info && poolStatus(info);
-  const scrub = info && (await queryScrub(folder, POOL_LABEL));
-  const damage = scrub ? await damagedItems(folder, POOL_LABEL, scrub) : [];
+  const scrubs = info && (await queryScrubs(folder));
+  const scrub = scrubs?.get(POOL_LABEL);
+  const damage = (await Promise.all([...(scrubs ?? [])].map(([label, status]) => damagedItems(folder, label, status)))).flat();
+  const isLost =
+    [...(scrubs?.values() ?? [])].some(({ objects, omittedState }) => objects[0]?.state === 'lost' || omittedState === 'lost') ||
+    // in case that query has failed
+    info?.health?.problems.some(({ command }) => command.startsWith('daos container list-damage '));
   const named = damage
     .slice(0, DAMAGE_SHOWN_MAX)
-    .map((item) => ({ text: damageText(item), command: `daos container list-damage ${POOL_LABEL} ${item.container}` }));
+    .map((item) => ({ text: damageText(item), command: `daos container list-damage ${item.pool} ${item.container}` }));
   return {
     ...{ pool, problems: [...(info?.health?.problems ?? []), ...named] },
     ...(damage.length > 0 && { damage }),
-    ...((damage.some(({ state }) => state === 'lost') || scrub?.omittedState === 'lost') && { has_lost_data: true }),
+    ...(isLost && { has_lost_data: true }),
     ...(scrub?.run?.state === 'running' && { scrub: scrubLine(scrub.run) }),
     ...(await storageReport(folder, info, scrub?.devices)),
   };
