@@ -43,6 +43,7 @@ type MgmtSvcClient interface {
 	PoolUpgrade(ctx context.Context, in *PoolUpgradeReq, opts ...grpc.CallOption) (*DaosResp, error)
 	PoolRebuildStart(ctx context.Context, in *PoolRebuildStartReq, opts ...grpc.CallOption) (*DaosResp, error)
 	PoolRebuildStop(ctx context.Context, in *PoolRebuildStopReq, opts ...grpc.CallOption) (*DaosResp, error)
+	PoolScrub(ctx context.Context, in *PoolScrubReq, opts ...grpc.CallOption) (*PoolScrubResp, error)
 	PoolSelfHealEval(ctx context.Context, in *PoolSelfHealEvalReq, opts ...grpc.CallOption) (*DaosResp, error)
 	GetAttachInfo(ctx context.Context, in *GetAttachInfoReq, opts ...grpc.CallOption) (*GetAttachInfoResp, error)
 	ListPools(ctx context.Context, in *ListPoolsReq, opts ...grpc.CallOption) (*ListPoolsResp, error)
@@ -294,6 +295,15 @@ func (c *mgmtSvcClient) PoolRebuildStart(ctx context.Context, in *PoolRebuildSta
 func (c *mgmtSvcClient) PoolRebuildStop(ctx context.Context, in *PoolRebuildStopReq, opts ...grpc.CallOption) (*DaosResp, error) {
 	out := new(DaosResp)
 	err := c.cc.Invoke(ctx, "/mgmt.MgmtSvc/PoolRebuildStop", in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
+func (c *mgmtSvcClient) PoolScrub(ctx context.Context, in *PoolScrubReq, opts ...grpc.CallOption) (*PoolScrubResp, error) {
+	out := new(PoolScrubResp)
+	err := c.cc.Invoke(ctx, "/mgmt.MgmtSvc/PoolScrub", in, out, opts...)
 	if err != nil {
 		return nil, err
 	}
@@ -607,6 +617,7 @@ type MgmtSvcServer interface {
 	PoolUpgrade(context.Context, *PoolUpgradeReq) (*DaosResp, error)
 	PoolRebuildStart(context.Context, *PoolRebuildStartReq) (*DaosResp, error)
 	PoolRebuildStop(context.Context, *PoolRebuildStopReq) (*DaosResp, error)
+	PoolScrub(context.Context, *PoolScrubReq) (*PoolScrubResp, error)
 	PoolSelfHealEval(context.Context, *PoolSelfHealEvalReq) (*DaosResp, error)
 	GetAttachInfo(context.Context, *GetAttachInfoReq) (*GetAttachInfoResp, error)
 	ListPools(context.Context, *ListPoolsReq) (*ListPoolsResp, error)
@@ -716,6 +727,9 @@ func (UnimplementedMgmtSvcServer) PoolRebuildStart(context.Context, *PoolRebuild
 }
 func (UnimplementedMgmtSvcServer) PoolRebuildStop(context.Context, *PoolRebuildStopReq) (*DaosResp, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method PoolRebuildStop not implemented")
+}
+func (UnimplementedMgmtSvcServer) PoolScrub(context.Context, *PoolScrubReq) (*PoolScrubResp, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method PoolScrub not implemented")
 }
 func (UnimplementedMgmtSvcServer) PoolSelfHealEval(context.Context, *PoolSelfHealEvalReq) (*DaosResp, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method PoolSelfHealEval not implemented")
@@ -1251,6 +1265,24 @@ func _MgmtSvc_PoolRebuildStop_Handler(srv interface{}, ctx context.Context, dec 
 	}
 	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
 		return srv.(MgmtSvcServer).PoolRebuildStop(ctx, req.(*PoolRebuildStopReq))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
+func _MgmtSvc_PoolScrub_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(PoolScrubReq)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MgmtSvcServer).PoolScrub(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: "/mgmt.MgmtSvc/PoolScrub",
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MgmtSvcServer).PoolScrub(ctx, req.(*PoolScrubReq))
 	}
 	return interceptor(ctx, in, info, handler)
 }
@@ -1912,6 +1944,10 @@ var _MgmtSvc_serviceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "PoolRebuildStop",
 			Handler:    _MgmtSvc_PoolRebuildStop_Handler,
+		},
+		{
+			MethodName: "PoolScrub",
+			Handler:    _MgmtSvc_PoolScrub_Handler,
 		},
 		{
 			MethodName: "PoolSelfHealEval",

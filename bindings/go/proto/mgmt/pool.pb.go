@@ -245,6 +245,58 @@ func (PoolQueryTargetInfo_TargetState) EnumDescriptor() ([]byte, []int) {
 	return file_mgmt_pool_proto_rawDescGZIP(), []int{34, 0}
 }
 
+type PoolScrubReq_Action int32
+
+const (
+	PoolScrubReq_QUERY        PoolScrubReq_Action = 0
+	PoolScrubReq_START        PoolScrubReq_Action = 1
+	PoolScrubReq_STOP         PoolScrubReq_Action = 2
+	PoolScrubReq_CLEAR_ERRORS PoolScrubReq_Action = 3
+)
+
+// Enum value maps for PoolScrubReq_Action.
+var (
+	PoolScrubReq_Action_name = map[int32]string{
+		0: "QUERY",
+		1: "START",
+		2: "STOP",
+		3: "CLEAR_ERRORS",
+	}
+	PoolScrubReq_Action_value = map[string]int32{
+		"QUERY":        0,
+		"START":        1,
+		"STOP":         2,
+		"CLEAR_ERRORS": 3,
+	}
+)
+
+func (x PoolScrubReq_Action) Enum() *PoolScrubReq_Action {
+	p := new(PoolScrubReq_Action)
+	*p = x
+	return p
+}
+
+func (x PoolScrubReq_Action) String() string {
+	return protoimpl.X.EnumStringOf(x.Descriptor(), protoreflect.EnumNumber(x))
+}
+
+func (PoolScrubReq_Action) Descriptor() protoreflect.EnumDescriptor {
+	return file_mgmt_pool_proto_enumTypes[4].Descriptor()
+}
+
+func (PoolScrubReq_Action) Type() protoreflect.EnumType {
+	return &file_mgmt_pool_proto_enumTypes[4]
+}
+
+func (x PoolScrubReq_Action) Number() protoreflect.EnumNumber {
+	return protoreflect.EnumNumber(x)
+}
+
+// Deprecated: Use PoolScrubReq_Action.Descriptor instead.
+func (PoolScrubReq_Action) EnumDescriptor() ([]byte, []int) {
+	return file_mgmt_pool_proto_rawDescGZIP(), []int{38, 0}
+}
+
 type PoolCreateReq struct {
 	state         protoimpl.MessageState
 	sizeCache     protoimpl.SizeCache
@@ -3285,6 +3337,160 @@ func (x *PoolRebuildStopReq) GetSvcRanks() []uint32 {
 	return nil
 }
 
+// Not in DAOS: controls the scrub of a pool, and reports its known damage.
+type PoolScrubReq struct {
+	state         protoimpl.MessageState
+	sizeCache     protoimpl.SizeCache
+	unknownFields protoimpl.UnknownFields
+
+	Sys      string              `protobuf:"bytes,1,opt,name=sys,proto3" json:"sys,omitempty"`
+	Id       string              `protobuf:"bytes,2,opt,name=id,proto3" json:"id,omitempty"`
+	SvcRanks []uint32            `protobuf:"varint,3,rep,packed,name=svc_ranks,json=svcRanks,proto3" json:"svc_ranks,omitempty"`
+	Action   PoolScrubReq_Action `protobuf:"varint,4,opt,name=action,proto3,enum=mgmt.PoolScrubReq_Action" json:"action,omitempty"`
+}
+
+func (x *PoolScrubReq) Reset() {
+	*x = PoolScrubReq{}
+	if protoimpl.UnsafeEnabled {
+		mi := &file_mgmt_pool_proto_msgTypes[38]
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		ms.StoreMessageInfo(mi)
+	}
+}
+
+func (x *PoolScrubReq) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PoolScrubReq) ProtoMessage() {}
+
+func (x *PoolScrubReq) ProtoReflect() protoreflect.Message {
+	mi := &file_mgmt_pool_proto_msgTypes[38]
+	if protoimpl.UnsafeEnabled && x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PoolScrubReq.ProtoReflect.Descriptor instead.
+func (*PoolScrubReq) Descriptor() ([]byte, []int) {
+	return file_mgmt_pool_proto_rawDescGZIP(), []int{38}
+}
+
+func (x *PoolScrubReq) GetSys() string {
+	if x != nil {
+		return x.Sys
+	}
+	return ""
+}
+
+func (x *PoolScrubReq) GetId() string {
+	if x != nil {
+		return x.Id
+	}
+	return ""
+}
+
+func (x *PoolScrubReq) GetSvcRanks() []uint32 {
+	if x != nil {
+		return x.SvcRanks
+	}
+	return nil
+}
+
+func (x *PoolScrubReq) GetAction() PoolScrubReq_Action {
+	if x != nil {
+		return x.Action
+	}
+	return PoolScrubReq_QUERY
+}
+
+type PoolScrubResp struct {
+	state         protoimpl.MessageState
+	sizeCache     protoimpl.SizeCache
+	unknownFields protoimpl.UnknownFields
+
+	Status int32 `protobuf:"varint,1,opt,name=status,proto3" json:"status,omitempty"`
+	// The running scrub, or else the last one. Scheduled passes are not reported.
+	Run *PoolScrubResp_Run `protobuf:"bytes,2,opt,name=run,proto3" json:"run,omitempty"`
+	// The worst first.
+	Objects []*PoolScrubResp_Object `protobuf:"bytes,3,rep,name=objects,proto3" json:"objects,omitempty"`
+	// The worst state of the objects that did not fit into the list; empty if there are none.
+	OmittedState string                  `protobuf:"bytes,4,opt,name=omitted_state,json=omittedState,proto3" json:"omitted_state,omitempty"`
+	Devices      []*PoolScrubResp_Device `protobuf:"bytes,5,rep,name=devices,proto3" json:"devices,omitempty"`
+}
+
+func (x *PoolScrubResp) Reset() {
+	*x = PoolScrubResp{}
+	if protoimpl.UnsafeEnabled {
+		mi := &file_mgmt_pool_proto_msgTypes[39]
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		ms.StoreMessageInfo(mi)
+	}
+}
+
+func (x *PoolScrubResp) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PoolScrubResp) ProtoMessage() {}
+
+func (x *PoolScrubResp) ProtoReflect() protoreflect.Message {
+	mi := &file_mgmt_pool_proto_msgTypes[39]
+	if protoimpl.UnsafeEnabled && x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PoolScrubResp.ProtoReflect.Descriptor instead.
+func (*PoolScrubResp) Descriptor() ([]byte, []int) {
+	return file_mgmt_pool_proto_rawDescGZIP(), []int{39}
+}
+
+func (x *PoolScrubResp) GetStatus() int32 {
+	if x != nil {
+		return x.Status
+	}
+	return 0
+}
+
+func (x *PoolScrubResp) GetRun() *PoolScrubResp_Run {
+	if x != nil {
+		return x.Run
+	}
+	return nil
+}
+
+func (x *PoolScrubResp) GetObjects() []*PoolScrubResp_Object {
+	if x != nil {
+		return x.Objects
+	}
+	return nil
+}
+
+func (x *PoolScrubResp) GetOmittedState() string {
+	if x != nil {
+		return x.OmittedState
+	}
+	return ""
+}
+
+func (x *PoolScrubResp) GetDevices() []*PoolScrubResp_Device {
+	if x != nil {
+		return x.Devices
+	}
+	return nil
+}
+
 type PoolSelfHealEvalReq struct {
 	state         protoimpl.MessageState
 	sizeCache     protoimpl.SizeCache
@@ -3299,7 +3505,7 @@ type PoolSelfHealEvalReq struct {
 func (x *PoolSelfHealEvalReq) Reset() {
 	*x = PoolSelfHealEvalReq{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_mgmt_pool_proto_msgTypes[38]
+		mi := &file_mgmt_pool_proto_msgTypes[40]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3312,7 +3518,7 @@ func (x *PoolSelfHealEvalReq) String() string {
 func (*PoolSelfHealEvalReq) ProtoMessage() {}
 
 func (x *PoolSelfHealEvalReq) ProtoReflect() protoreflect.Message {
-	mi := &file_mgmt_pool_proto_msgTypes[38]
+	mi := &file_mgmt_pool_proto_msgTypes[40]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3325,7 +3531,7 @@ func (x *PoolSelfHealEvalReq) ProtoReflect() protoreflect.Message {
 
 // Deprecated: Use PoolSelfHealEvalReq.ProtoReflect.Descriptor instead.
 func (*PoolSelfHealEvalReq) Descriptor() ([]byte, []int) {
-	return file_mgmt_pool_proto_rawDescGZIP(), []int{38}
+	return file_mgmt_pool_proto_rawDescGZIP(), []int{40}
 }
 
 func (x *PoolSelfHealEvalReq) GetSys() string {
@@ -3371,7 +3577,7 @@ type ListPoolsResp_Pool struct {
 func (x *ListPoolsResp_Pool) Reset() {
 	*x = ListPoolsResp_Pool{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_mgmt_pool_proto_msgTypes[39]
+		mi := &file_mgmt_pool_proto_msgTypes[41]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3384,7 +3590,7 @@ func (x *ListPoolsResp_Pool) String() string {
 func (*ListPoolsResp_Pool) ProtoMessage() {}
 
 func (x *ListPoolsResp_Pool) ProtoReflect() protoreflect.Message {
-	mi := &file_mgmt_pool_proto_msgTypes[39]
+	mi := &file_mgmt_pool_proto_msgTypes[41]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3456,7 +3662,7 @@ type ListContResp_Cont struct {
 func (x *ListContResp_Cont) Reset() {
 	*x = ListContResp_Cont{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_mgmt_pool_proto_msgTypes[40]
+		mi := &file_mgmt_pool_proto_msgTypes[42]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3469,7 +3675,7 @@ func (x *ListContResp_Cont) String() string {
 func (*ListContResp_Cont) ProtoMessage() {}
 
 func (x *ListContResp_Cont) ProtoReflect() protoreflect.Message {
-	mi := &file_mgmt_pool_proto_msgTypes[40]
+	mi := &file_mgmt_pool_proto_msgTypes[42]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3543,7 +3749,7 @@ type PoolTransactions_Transaction struct {
 func (x *PoolTransactions_Transaction) Reset() {
 	*x = PoolTransactions_Transaction{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_mgmt_pool_proto_msgTypes[41]
+		mi := &file_mgmt_pool_proto_msgTypes[43]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3556,7 +3762,7 @@ func (x *PoolTransactions_Transaction) String() string {
 func (*PoolTransactions_Transaction) ProtoMessage() {}
 
 func (x *PoolTransactions_Transaction) ProtoReflect() protoreflect.Message {
-	mi := &file_mgmt_pool_proto_msgTypes[41]
+	mi := &file_mgmt_pool_proto_msgTypes[43]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3627,7 +3833,7 @@ type PoolHealth_Container struct {
 func (x *PoolHealth_Container) Reset() {
 	*x = PoolHealth_Container{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_mgmt_pool_proto_msgTypes[42]
+		mi := &file_mgmt_pool_proto_msgTypes[44]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3640,7 +3846,7 @@ func (x *PoolHealth_Container) String() string {
 func (*PoolHealth_Container) ProtoMessage() {}
 
 func (x *PoolHealth_Container) ProtoReflect() protoreflect.Message {
-	mi := &file_mgmt_pool_proto_msgTypes[42]
+	mi := &file_mgmt_pool_proto_msgTypes[44]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3689,7 +3895,7 @@ type PoolHealth_Problem struct {
 func (x *PoolHealth_Problem) Reset() {
 	*x = PoolHealth_Problem{}
 	if protoimpl.UnsafeEnabled {
-		mi := &file_mgmt_pool_proto_msgTypes[43]
+		mi := &file_mgmt_pool_proto_msgTypes[45]
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		ms.StoreMessageInfo(mi)
 	}
@@ -3702,7 +3908,7 @@ func (x *PoolHealth_Problem) String() string {
 func (*PoolHealth_Problem) ProtoMessage() {}
 
 func (x *PoolHealth_Problem) ProtoReflect() protoreflect.Message {
-	mi := &file_mgmt_pool_proto_msgTypes[43]
+	mi := &file_mgmt_pool_proto_msgTypes[45]
 	if protoimpl.UnsafeEnabled && x != nil {
 		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
 		if ms.LoadMessageInfo() == nil {
@@ -3730,6 +3936,283 @@ func (x *PoolHealth_Problem) GetCommand() string {
 		return x.Command
 	}
 	return ""
+}
+
+type PoolScrubResp_Run struct {
+	state         protoimpl.MessageState
+	sizeCache     protoimpl.SizeCache
+	unknownFields protoimpl.UnknownFields
+
+	// running, done or stopped
+	State string `protobuf:"bytes,1,opt,name=state,proto3" json:"state,omitempty"`
+	// request, errors, reintegration or overflow
+	Reason string `protobuf:"bytes,2,opt,name=reason,proto3" json:"reason,omitempty"`
+	// Empty: the whole pool.
+	Ranks []uint32 `protobuf:"varint,3,rep,packed,name=ranks,proto3" json:"ranks,omitempty"`
+	// Unix time.
+	StartedMs uint64 `protobuf:"varint,4,opt,name=started_ms,json=startedMs,proto3" json:"started_ms,omitempty"`
+	Seconds   uint32 `protobuf:"varint,5,opt,name=seconds,proto3" json:"seconds,omitempty"`
+	// An object counts once on each target that has a shard of it.
+	Objects      uint64 `protobuf:"varint,6,opt,name=objects,proto3" json:"objects,omitempty"`
+	TotalObjects uint64 `protobuf:"varint,7,opt,name=total_objects,json=totalObjects,proto3" json:"total_objects,omitempty"`
+	Bytes        uint64 `protobuf:"varint,8,opt,name=bytes,proto3" json:"bytes,omitempty"`
+	// Corrupt values.
+	Repaired uint64 `protobuf:"varint,9,opt,name=repaired,proto3" json:"repaired,omitempty"`
+	// Redundancy groups of which a shard or a key could not be read.
+	Unverified uint64 `protobuf:"varint,10,opt,name=unverified,proto3" json:"unverified,omitempty"`
+}
+
+func (x *PoolScrubResp_Run) Reset() {
+	*x = PoolScrubResp_Run{}
+	if protoimpl.UnsafeEnabled {
+		mi := &file_mgmt_pool_proto_msgTypes[46]
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		ms.StoreMessageInfo(mi)
+	}
+}
+
+func (x *PoolScrubResp_Run) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PoolScrubResp_Run) ProtoMessage() {}
+
+func (x *PoolScrubResp_Run) ProtoReflect() protoreflect.Message {
+	mi := &file_mgmt_pool_proto_msgTypes[46]
+	if protoimpl.UnsafeEnabled && x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PoolScrubResp_Run.ProtoReflect.Descriptor instead.
+func (*PoolScrubResp_Run) Descriptor() ([]byte, []int) {
+	return file_mgmt_pool_proto_rawDescGZIP(), []int{39, 0}
+}
+
+func (x *PoolScrubResp_Run) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+func (x *PoolScrubResp_Run) GetReason() string {
+	if x != nil {
+		return x.Reason
+	}
+	return ""
+}
+
+func (x *PoolScrubResp_Run) GetRanks() []uint32 {
+	if x != nil {
+		return x.Ranks
+	}
+	return nil
+}
+
+func (x *PoolScrubResp_Run) GetStartedMs() uint64 {
+	if x != nil {
+		return x.StartedMs
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Run) GetSeconds() uint32 {
+	if x != nil {
+		return x.Seconds
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Run) GetObjects() uint64 {
+	if x != nil {
+		return x.Objects
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Run) GetTotalObjects() uint64 {
+	if x != nil {
+		return x.TotalObjects
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Run) GetBytes() uint64 {
+	if x != nil {
+		return x.Bytes
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Run) GetRepaired() uint64 {
+	if x != nil {
+		return x.Repaired
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Run) GetUnverified() uint64 {
+	if x != nil {
+		return x.Unverified
+	}
+	return 0
+}
+
+type PoolScrubResp_Object struct {
+	state         protoimpl.MessageState
+	sizeCache     protoimpl.SizeCache
+	unknownFields protoimpl.UnknownFields
+
+	Container string `protobuf:"bytes,1,opt,name=container,proto3" json:"container,omitempty"`
+	Label     string `protobuf:"bytes,2,opt,name=label,proto3" json:"label,omitempty"`
+	Oid       string `protobuf:"bytes,3,opt,name=oid,proto3" json:"oid,omitempty"`
+	// damaged, inconsistent or lost
+	State string `protobuf:"bytes,4,opt,name=state,proto3" json:"state,omitempty"`
+}
+
+func (x *PoolScrubResp_Object) Reset() {
+	*x = PoolScrubResp_Object{}
+	if protoimpl.UnsafeEnabled {
+		mi := &file_mgmt_pool_proto_msgTypes[47]
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		ms.StoreMessageInfo(mi)
+	}
+}
+
+func (x *PoolScrubResp_Object) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PoolScrubResp_Object) ProtoMessage() {}
+
+func (x *PoolScrubResp_Object) ProtoReflect() protoreflect.Message {
+	mi := &file_mgmt_pool_proto_msgTypes[47]
+	if protoimpl.UnsafeEnabled && x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PoolScrubResp_Object.ProtoReflect.Descriptor instead.
+func (*PoolScrubResp_Object) Descriptor() ([]byte, []int) {
+	return file_mgmt_pool_proto_rawDescGZIP(), []int{39, 1}
+}
+
+func (x *PoolScrubResp_Object) GetContainer() string {
+	if x != nil {
+		return x.Container
+	}
+	return ""
+}
+
+func (x *PoolScrubResp_Object) GetLabel() string {
+	if x != nil {
+		return x.Label
+	}
+	return ""
+}
+
+func (x *PoolScrubResp_Object) GetOid() string {
+	if x != nil {
+		return x.Oid
+	}
+	return ""
+}
+
+func (x *PoolScrubResp_Object) GetState() string {
+	if x != nil {
+		return x.State
+	}
+	return ""
+}
+
+type PoolScrubResp_Device struct {
+	state         protoimpl.MessageState
+	sizeCache     protoimpl.SizeCache
+	unknownFields protoimpl.UnknownFields
+
+	Rank           uint32 `protobuf:"varint,1,opt,name=rank,proto3" json:"rank,omitempty"`
+	Uuid           string `protobuf:"bytes,2,opt,name=uuid,proto3" json:"uuid,omitempty"`
+	ChecksumErrors uint64 `protobuf:"varint,3,opt,name=checksum_errors,json=checksumErrors,proto3" json:"checksum_errors,omitempty"`
+	IoErrors       uint64 `protobuf:"varint,4,opt,name=io_errors,json=ioErrors,proto3" json:"io_errors,omitempty"`
+	Repaired       uint64 `protobuf:"varint,5,opt,name=repaired,proto3" json:"repaired,omitempty"`
+}
+
+func (x *PoolScrubResp_Device) Reset() {
+	*x = PoolScrubResp_Device{}
+	if protoimpl.UnsafeEnabled {
+		mi := &file_mgmt_pool_proto_msgTypes[48]
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		ms.StoreMessageInfo(mi)
+	}
+}
+
+func (x *PoolScrubResp_Device) String() string {
+	return protoimpl.X.MessageStringOf(x)
+}
+
+func (*PoolScrubResp_Device) ProtoMessage() {}
+
+func (x *PoolScrubResp_Device) ProtoReflect() protoreflect.Message {
+	mi := &file_mgmt_pool_proto_msgTypes[48]
+	if protoimpl.UnsafeEnabled && x != nil {
+		ms := protoimpl.X.MessageStateOf(protoimpl.Pointer(x))
+		if ms.LoadMessageInfo() == nil {
+			ms.StoreMessageInfo(mi)
+		}
+		return ms
+	}
+	return mi.MessageOf(x)
+}
+
+// Deprecated: Use PoolScrubResp_Device.ProtoReflect.Descriptor instead.
+func (*PoolScrubResp_Device) Descriptor() ([]byte, []int) {
+	return file_mgmt_pool_proto_rawDescGZIP(), []int{39, 2}
+}
+
+func (x *PoolScrubResp_Device) GetRank() uint32 {
+	if x != nil {
+		return x.Rank
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Device) GetUuid() string {
+	if x != nil {
+		return x.Uuid
+	}
+	return ""
+}
+
+func (x *PoolScrubResp_Device) GetChecksumErrors() uint64 {
+	if x != nil {
+		return x.ChecksumErrors
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Device) GetIoErrors() uint64 {
+	if x != nil {
+		return x.IoErrors
+	}
+	return 0
+}
+
+func (x *PoolScrubResp_Device) GetRepaired() uint64 {
+	if x != nil {
+		return x.Repaired
+	}
+	return 0
 }
 
 var File_mgmt_pool_proto protoreflect.FileDescriptor
@@ -4196,24 +4679,83 @@ var file_mgmt_pool_proto_rawDesc = []byte{
 	0x05, 0x66, 0x6f, 0x72, 0x63, 0x65, 0x18, 0x03, 0x20, 0x01, 0x28, 0x08, 0x52, 0x05, 0x66, 0x6f,
 	0x72, 0x63, 0x65, 0x12, 0x1b, 0x0a, 0x09, 0x73, 0x76, 0x63, 0x5f, 0x72, 0x61, 0x6e, 0x6b, 0x73,
 	0x18, 0x04, 0x20, 0x03, 0x28, 0x0d, 0x52, 0x08, 0x73, 0x76, 0x63, 0x52, 0x61, 0x6e, 0x6b, 0x73,
-	0x22, 0x76, 0x0a, 0x13, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x65, 0x6c, 0x66, 0x48, 0x65, 0x61, 0x6c,
-	0x45, 0x76, 0x61, 0x6c, 0x52, 0x65, 0x71, 0x12, 0x10, 0x0a, 0x03, 0x73, 0x79, 0x73, 0x18, 0x01,
-	0x20, 0x01, 0x28, 0x09, 0x52, 0x03, 0x73, 0x79, 0x73, 0x12, 0x0e, 0x0a, 0x02, 0x69, 0x64, 0x18,
-	0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x02, 0x69, 0x64, 0x12, 0x20, 0x0a, 0x0c, 0x73, 0x79, 0x73,
-	0x5f, 0x70, 0x72, 0x6f, 0x70, 0x5f, 0x76, 0x61, 0x6c, 0x18, 0x04, 0x20, 0x01, 0x28, 0x09, 0x52,
-	0x0a, 0x73, 0x79, 0x73, 0x50, 0x72, 0x6f, 0x70, 0x56, 0x61, 0x6c, 0x12, 0x1b, 0x0a, 0x09, 0x73,
-	0x76, 0x63, 0x5f, 0x72, 0x61, 0x6e, 0x6b, 0x73, 0x18, 0x05, 0x20, 0x03, 0x28, 0x0d, 0x52, 0x08,
-	0x73, 0x76, 0x63, 0x52, 0x61, 0x6e, 0x6b, 0x73, 0x2a, 0x25, 0x0a, 0x10, 0x53, 0x74, 0x6f, 0x72,
-	0x61, 0x67, 0x65, 0x4d, 0x65, 0x64, 0x69, 0x61, 0x54, 0x79, 0x70, 0x65, 0x12, 0x07, 0x0a, 0x03,
-	0x53, 0x43, 0x4d, 0x10, 0x00, 0x12, 0x08, 0x0a, 0x04, 0x4e, 0x56, 0x4d, 0x45, 0x10, 0x01, 0x2a,
-	0x5d, 0x0a, 0x10, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x65, 0x72, 0x76, 0x69, 0x63, 0x65, 0x53, 0x74,
-	0x61, 0x74, 0x65, 0x12, 0x0c, 0x0a, 0x08, 0x43, 0x72, 0x65, 0x61, 0x74, 0x69, 0x6e, 0x67, 0x10,
-	0x00, 0x12, 0x09, 0x0a, 0x05, 0x52, 0x65, 0x61, 0x64, 0x79, 0x10, 0x01, 0x12, 0x0e, 0x0a, 0x0a,
-	0x44, 0x65, 0x73, 0x74, 0x72, 0x6f, 0x79, 0x69, 0x6e, 0x67, 0x10, 0x02, 0x12, 0x13, 0x0a, 0x0f,
-	0x54, 0x61, 0x72, 0x67, 0x65, 0x74, 0x73, 0x45, 0x78, 0x63, 0x6c, 0x75, 0x64, 0x65, 0x64, 0x10,
-	0x03, 0x12, 0x0b, 0x0a, 0x07, 0x55, 0x6e, 0x6b, 0x6e, 0x6f, 0x77, 0x6e, 0x10, 0x04, 0x42, 0x11,
-	0x5a, 0x0f, 0x64, 0x61, 0x6f, 0x73, 0x2f, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x2f, 0x6d, 0x67, 0x6d,
-	0x74, 0x62, 0x06, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x33,
+	0x22, 0xbc, 0x01, 0x0a, 0x0c, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x63, 0x72, 0x75, 0x62, 0x52, 0x65,
+	0x71, 0x12, 0x10, 0x0a, 0x03, 0x73, 0x79, 0x73, 0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52, 0x03,
+	0x73, 0x79, 0x73, 0x12, 0x0e, 0x0a, 0x02, 0x69, 0x64, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52,
+	0x02, 0x69, 0x64, 0x12, 0x1b, 0x0a, 0x09, 0x73, 0x76, 0x63, 0x5f, 0x72, 0x61, 0x6e, 0x6b, 0x73,
+	0x18, 0x03, 0x20, 0x03, 0x28, 0x0d, 0x52, 0x08, 0x73, 0x76, 0x63, 0x52, 0x61, 0x6e, 0x6b, 0x73,
+	0x12, 0x31, 0x0a, 0x06, 0x61, 0x63, 0x74, 0x69, 0x6f, 0x6e, 0x18, 0x04, 0x20, 0x01, 0x28, 0x0e,
+	0x32, 0x19, 0x2e, 0x6d, 0x67, 0x6d, 0x74, 0x2e, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x63, 0x72, 0x75,
+	0x62, 0x52, 0x65, 0x71, 0x2e, 0x41, 0x63, 0x74, 0x69, 0x6f, 0x6e, 0x52, 0x06, 0x61, 0x63, 0x74,
+	0x69, 0x6f, 0x6e, 0x22, 0x3a, 0x0a, 0x06, 0x41, 0x63, 0x74, 0x69, 0x6f, 0x6e, 0x12, 0x09, 0x0a,
+	0x05, 0x51, 0x55, 0x45, 0x52, 0x59, 0x10, 0x00, 0x12, 0x09, 0x0a, 0x05, 0x53, 0x54, 0x41, 0x52,
+	0x54, 0x10, 0x01, 0x12, 0x08, 0x0a, 0x04, 0x53, 0x54, 0x4f, 0x50, 0x10, 0x02, 0x12, 0x10, 0x0a,
+	0x0c, 0x43, 0x4c, 0x45, 0x41, 0x52, 0x5f, 0x45, 0x52, 0x52, 0x4f, 0x52, 0x53, 0x10, 0x03, 0x22,
+	0xf4, 0x05, 0x0a, 0x0d, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x63, 0x72, 0x75, 0x62, 0x52, 0x65, 0x73,
+	0x70, 0x12, 0x16, 0x0a, 0x06, 0x73, 0x74, 0x61, 0x74, 0x75, 0x73, 0x18, 0x01, 0x20, 0x01, 0x28,
+	0x05, 0x52, 0x06, 0x73, 0x74, 0x61, 0x74, 0x75, 0x73, 0x12, 0x29, 0x0a, 0x03, 0x72, 0x75, 0x6e,
+	0x18, 0x02, 0x20, 0x01, 0x28, 0x0b, 0x32, 0x17, 0x2e, 0x6d, 0x67, 0x6d, 0x74, 0x2e, 0x50, 0x6f,
+	0x6f, 0x6c, 0x53, 0x63, 0x72, 0x75, 0x62, 0x52, 0x65, 0x73, 0x70, 0x2e, 0x52, 0x75, 0x6e, 0x52,
+	0x03, 0x72, 0x75, 0x6e, 0x12, 0x34, 0x0a, 0x07, 0x6f, 0x62, 0x6a, 0x65, 0x63, 0x74, 0x73, 0x18,
+	0x03, 0x20, 0x03, 0x28, 0x0b, 0x32, 0x1a, 0x2e, 0x6d, 0x67, 0x6d, 0x74, 0x2e, 0x50, 0x6f, 0x6f,
+	0x6c, 0x53, 0x63, 0x72, 0x75, 0x62, 0x52, 0x65, 0x73, 0x70, 0x2e, 0x4f, 0x62, 0x6a, 0x65, 0x63,
+	0x74, 0x52, 0x07, 0x6f, 0x62, 0x6a, 0x65, 0x63, 0x74, 0x73, 0x12, 0x23, 0x0a, 0x0d, 0x6f, 0x6d,
+	0x69, 0x74, 0x74, 0x65, 0x64, 0x5f, 0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x04, 0x20, 0x01, 0x28,
+	0x09, 0x52, 0x0c, 0x6f, 0x6d, 0x69, 0x74, 0x74, 0x65, 0x64, 0x53, 0x74, 0x61, 0x74, 0x65, 0x12,
+	0x34, 0x0a, 0x07, 0x64, 0x65, 0x76, 0x69, 0x63, 0x65, 0x73, 0x18, 0x05, 0x20, 0x03, 0x28, 0x0b,
+	0x32, 0x1a, 0x2e, 0x6d, 0x67, 0x6d, 0x74, 0x2e, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x63, 0x72, 0x75,
+	0x62, 0x52, 0x65, 0x73, 0x70, 0x2e, 0x44, 0x65, 0x76, 0x69, 0x63, 0x65, 0x52, 0x07, 0x64, 0x65,
+	0x76, 0x69, 0x63, 0x65, 0x73, 0x1a, 0x93, 0x02, 0x0a, 0x03, 0x52, 0x75, 0x6e, 0x12, 0x14, 0x0a,
+	0x05, 0x73, 0x74, 0x61, 0x74, 0x65, 0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x73, 0x74,
+	0x61, 0x74, 0x65, 0x12, 0x16, 0x0a, 0x06, 0x72, 0x65, 0x61, 0x73, 0x6f, 0x6e, 0x18, 0x02, 0x20,
+	0x01, 0x28, 0x09, 0x52, 0x06, 0x72, 0x65, 0x61, 0x73, 0x6f, 0x6e, 0x12, 0x14, 0x0a, 0x05, 0x72,
+	0x61, 0x6e, 0x6b, 0x73, 0x18, 0x03, 0x20, 0x03, 0x28, 0x0d, 0x52, 0x05, 0x72, 0x61, 0x6e, 0x6b,
+	0x73, 0x12, 0x1d, 0x0a, 0x0a, 0x73, 0x74, 0x61, 0x72, 0x74, 0x65, 0x64, 0x5f, 0x6d, 0x73, 0x18,
+	0x04, 0x20, 0x01, 0x28, 0x04, 0x52, 0x09, 0x73, 0x74, 0x61, 0x72, 0x74, 0x65, 0x64, 0x4d, 0x73,
+	0x12, 0x18, 0x0a, 0x07, 0x73, 0x65, 0x63, 0x6f, 0x6e, 0x64, 0x73, 0x18, 0x05, 0x20, 0x01, 0x28,
+	0x0d, 0x52, 0x07, 0x73, 0x65, 0x63, 0x6f, 0x6e, 0x64, 0x73, 0x12, 0x18, 0x0a, 0x07, 0x6f, 0x62,
+	0x6a, 0x65, 0x63, 0x74, 0x73, 0x18, 0x06, 0x20, 0x01, 0x28, 0x04, 0x52, 0x07, 0x6f, 0x62, 0x6a,
+	0x65, 0x63, 0x74, 0x73, 0x12, 0x23, 0x0a, 0x0d, 0x74, 0x6f, 0x74, 0x61, 0x6c, 0x5f, 0x6f, 0x62,
+	0x6a, 0x65, 0x63, 0x74, 0x73, 0x18, 0x07, 0x20, 0x01, 0x28, 0x04, 0x52, 0x0c, 0x74, 0x6f, 0x74,
+	0x61, 0x6c, 0x4f, 0x62, 0x6a, 0x65, 0x63, 0x74, 0x73, 0x12, 0x14, 0x0a, 0x05, 0x62, 0x79, 0x74,
+	0x65, 0x73, 0x18, 0x08, 0x20, 0x01, 0x28, 0x04, 0x52, 0x05, 0x62, 0x79, 0x74, 0x65, 0x73, 0x12,
+	0x1a, 0x0a, 0x08, 0x72, 0x65, 0x70, 0x61, 0x69, 0x72, 0x65, 0x64, 0x18, 0x09, 0x20, 0x01, 0x28,
+	0x04, 0x52, 0x08, 0x72, 0x65, 0x70, 0x61, 0x69, 0x72, 0x65, 0x64, 0x12, 0x1e, 0x0a, 0x0a, 0x75,
+	0x6e, 0x76, 0x65, 0x72, 0x69, 0x66, 0x69, 0x65, 0x64, 0x18, 0x0a, 0x20, 0x01, 0x28, 0x04, 0x52,
+	0x0a, 0x75, 0x6e, 0x76, 0x65, 0x72, 0x69, 0x66, 0x69, 0x65, 0x64, 0x1a, 0x64, 0x0a, 0x06, 0x4f,
+	0x62, 0x6a, 0x65, 0x63, 0x74, 0x12, 0x1c, 0x0a, 0x09, 0x63, 0x6f, 0x6e, 0x74, 0x61, 0x69, 0x6e,
+	0x65, 0x72, 0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52, 0x09, 0x63, 0x6f, 0x6e, 0x74, 0x61, 0x69,
+	0x6e, 0x65, 0x72, 0x12, 0x14, 0x0a, 0x05, 0x6c, 0x61, 0x62, 0x65, 0x6c, 0x18, 0x02, 0x20, 0x01,
+	0x28, 0x09, 0x52, 0x05, 0x6c, 0x61, 0x62, 0x65, 0x6c, 0x12, 0x10, 0x0a, 0x03, 0x6f, 0x69, 0x64,
+	0x18, 0x03, 0x20, 0x01, 0x28, 0x09, 0x52, 0x03, 0x6f, 0x69, 0x64, 0x12, 0x14, 0x0a, 0x05, 0x73,
+	0x74, 0x61, 0x74, 0x65, 0x18, 0x04, 0x20, 0x01, 0x28, 0x09, 0x52, 0x05, 0x73, 0x74, 0x61, 0x74,
+	0x65, 0x1a, 0x92, 0x01, 0x0a, 0x06, 0x44, 0x65, 0x76, 0x69, 0x63, 0x65, 0x12, 0x12, 0x0a, 0x04,
+	0x72, 0x61, 0x6e, 0x6b, 0x18, 0x01, 0x20, 0x01, 0x28, 0x0d, 0x52, 0x04, 0x72, 0x61, 0x6e, 0x6b,
+	0x12, 0x12, 0x0a, 0x04, 0x75, 0x75, 0x69, 0x64, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x04,
+	0x75, 0x75, 0x69, 0x64, 0x12, 0x27, 0x0a, 0x0f, 0x63, 0x68, 0x65, 0x63, 0x6b, 0x73, 0x75, 0x6d,
+	0x5f, 0x65, 0x72, 0x72, 0x6f, 0x72, 0x73, 0x18, 0x03, 0x20, 0x01, 0x28, 0x04, 0x52, 0x0e, 0x63,
+	0x68, 0x65, 0x63, 0x6b, 0x73, 0x75, 0x6d, 0x45, 0x72, 0x72, 0x6f, 0x72, 0x73, 0x12, 0x1b, 0x0a,
+	0x09, 0x69, 0x6f, 0x5f, 0x65, 0x72, 0x72, 0x6f, 0x72, 0x73, 0x18, 0x04, 0x20, 0x01, 0x28, 0x04,
+	0x52, 0x08, 0x69, 0x6f, 0x45, 0x72, 0x72, 0x6f, 0x72, 0x73, 0x12, 0x1a, 0x0a, 0x08, 0x72, 0x65,
+	0x70, 0x61, 0x69, 0x72, 0x65, 0x64, 0x18, 0x05, 0x20, 0x01, 0x28, 0x04, 0x52, 0x08, 0x72, 0x65,
+	0x70, 0x61, 0x69, 0x72, 0x65, 0x64, 0x22, 0x76, 0x0a, 0x13, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x65,
+	0x6c, 0x66, 0x48, 0x65, 0x61, 0x6c, 0x45, 0x76, 0x61, 0x6c, 0x52, 0x65, 0x71, 0x12, 0x10, 0x0a,
+	0x03, 0x73, 0x79, 0x73, 0x18, 0x01, 0x20, 0x01, 0x28, 0x09, 0x52, 0x03, 0x73, 0x79, 0x73, 0x12,
+	0x0e, 0x0a, 0x02, 0x69, 0x64, 0x18, 0x02, 0x20, 0x01, 0x28, 0x09, 0x52, 0x02, 0x69, 0x64, 0x12,
+	0x20, 0x0a, 0x0c, 0x73, 0x79, 0x73, 0x5f, 0x70, 0x72, 0x6f, 0x70, 0x5f, 0x76, 0x61, 0x6c, 0x18,
+	0x04, 0x20, 0x01, 0x28, 0x09, 0x52, 0x0a, 0x73, 0x79, 0x73, 0x50, 0x72, 0x6f, 0x70, 0x56, 0x61,
+	0x6c, 0x12, 0x1b, 0x0a, 0x09, 0x73, 0x76, 0x63, 0x5f, 0x72, 0x61, 0x6e, 0x6b, 0x73, 0x18, 0x05,
+	0x20, 0x03, 0x28, 0x0d, 0x52, 0x08, 0x73, 0x76, 0x63, 0x52, 0x61, 0x6e, 0x6b, 0x73, 0x2a, 0x25,
+	0x0a, 0x10, 0x53, 0x74, 0x6f, 0x72, 0x61, 0x67, 0x65, 0x4d, 0x65, 0x64, 0x69, 0x61, 0x54, 0x79,
+	0x70, 0x65, 0x12, 0x07, 0x0a, 0x03, 0x53, 0x43, 0x4d, 0x10, 0x00, 0x12, 0x08, 0x0a, 0x04, 0x4e,
+	0x56, 0x4d, 0x45, 0x10, 0x01, 0x2a, 0x5d, 0x0a, 0x10, 0x50, 0x6f, 0x6f, 0x6c, 0x53, 0x65, 0x72,
+	0x76, 0x69, 0x63, 0x65, 0x53, 0x74, 0x61, 0x74, 0x65, 0x12, 0x0c, 0x0a, 0x08, 0x43, 0x72, 0x65,
+	0x61, 0x74, 0x69, 0x6e, 0x67, 0x10, 0x00, 0x12, 0x09, 0x0a, 0x05, 0x52, 0x65, 0x61, 0x64, 0x79,
+	0x10, 0x01, 0x12, 0x0e, 0x0a, 0x0a, 0x44, 0x65, 0x73, 0x74, 0x72, 0x6f, 0x79, 0x69, 0x6e, 0x67,
+	0x10, 0x02, 0x12, 0x13, 0x0a, 0x0f, 0x54, 0x61, 0x72, 0x67, 0x65, 0x74, 0x73, 0x45, 0x78, 0x63,
+	0x6c, 0x75, 0x64, 0x65, 0x64, 0x10, 0x03, 0x12, 0x0b, 0x0a, 0x07, 0x55, 0x6e, 0x6b, 0x6e, 0x6f,
+	0x77, 0x6e, 0x10, 0x04, 0x42, 0x11, 0x5a, 0x0f, 0x64, 0x61, 0x6f, 0x73, 0x2f, 0x70, 0x72, 0x6f,
+	0x74, 0x6f, 0x2f, 0x6d, 0x67, 0x6d, 0x74, 0x62, 0x06, 0x70, 0x72, 0x6f, 0x74, 0x6f, 0x33,
 }
 
 var (
@@ -4228,85 +4770,95 @@ func file_mgmt_pool_proto_rawDescGZIP() []byte {
 	return file_mgmt_pool_proto_rawDescData
 }
 
-var file_mgmt_pool_proto_enumTypes = make([]protoimpl.EnumInfo, 4)
-var file_mgmt_pool_proto_msgTypes = make([]protoimpl.MessageInfo, 44)
+var file_mgmt_pool_proto_enumTypes = make([]protoimpl.EnumInfo, 5)
+var file_mgmt_pool_proto_msgTypes = make([]protoimpl.MessageInfo, 49)
 var file_mgmt_pool_proto_goTypes = []interface{}{
 	(StorageMediaType)(0),                // 0: mgmt.StorageMediaType
 	(PoolServiceState)(0),                // 1: mgmt.PoolServiceState
 	(PoolRebuildStatus_State)(0),         // 2: mgmt.PoolRebuildStatus.State
 	(PoolQueryTargetInfo_TargetState)(0), // 3: mgmt.PoolQueryTargetInfo.TargetState
-	(*PoolCreateReq)(nil),                // 4: mgmt.PoolCreateReq
-	(*PoolCreateResp)(nil),               // 5: mgmt.PoolCreateResp
-	(*PoolDestroyReq)(nil),               // 6: mgmt.PoolDestroyReq
-	(*PoolDestroyResp)(nil),              // 7: mgmt.PoolDestroyResp
-	(*PoolEvictReq)(nil),                 // 8: mgmt.PoolEvictReq
-	(*PoolEvictResp)(nil),                // 9: mgmt.PoolEvictResp
-	(*PoolExcludeReq)(nil),               // 10: mgmt.PoolExcludeReq
-	(*PoolExcludeResp)(nil),              // 11: mgmt.PoolExcludeResp
-	(*PoolDrainReq)(nil),                 // 12: mgmt.PoolDrainReq
-	(*PoolDrainResp)(nil),                // 13: mgmt.PoolDrainResp
-	(*PoolExtendReq)(nil),                // 14: mgmt.PoolExtendReq
-	(*PoolExtendResp)(nil),               // 15: mgmt.PoolExtendResp
-	(*PoolResizeReq)(nil),                // 16: mgmt.PoolResizeReq
-	(*PoolResizeResp)(nil),               // 17: mgmt.PoolResizeResp
-	(*PoolReintReq)(nil),                 // 18: mgmt.PoolReintReq
-	(*PoolReintResp)(nil),                // 19: mgmt.PoolReintResp
-	(*ListPoolsReq)(nil),                 // 20: mgmt.ListPoolsReq
-	(*ListPoolsResp)(nil),                // 21: mgmt.ListPoolsResp
-	(*ListContReq)(nil),                  // 22: mgmt.ListContReq
-	(*ListContResp)(nil),                 // 23: mgmt.ListContResp
-	(*PoolQueryReq)(nil),                 // 24: mgmt.PoolQueryReq
-	(*StorageUsageStats)(nil),            // 25: mgmt.StorageUsageStats
-	(*PoolRebuildStatus)(nil),            // 26: mgmt.PoolRebuildStatus
-	(*PoolQueryResp)(nil),                // 27: mgmt.PoolQueryResp
-	(*PoolTransactions)(nil),             // 28: mgmt.PoolTransactions
-	(*PoolHealth)(nil),                   // 29: mgmt.PoolHealth
-	(*PoolProperty)(nil),                 // 30: mgmt.PoolProperty
-	(*PoolSetPropReq)(nil),               // 31: mgmt.PoolSetPropReq
-	(*PoolSetPropResp)(nil),              // 32: mgmt.PoolSetPropResp
-	(*PoolGetPropReq)(nil),               // 33: mgmt.PoolGetPropReq
-	(*PoolGetPropResp)(nil),              // 34: mgmt.PoolGetPropResp
-	(*PoolUpgradeReq)(nil),               // 35: mgmt.PoolUpgradeReq
-	(*PoolQueryTargetReq)(nil),           // 36: mgmt.PoolQueryTargetReq
-	(*StorageTargetUsage)(nil),           // 37: mgmt.StorageTargetUsage
-	(*PoolQueryTargetInfo)(nil),          // 38: mgmt.PoolQueryTargetInfo
-	(*PoolQueryTargetResp)(nil),          // 39: mgmt.PoolQueryTargetResp
-	(*PoolRebuildStartReq)(nil),          // 40: mgmt.PoolRebuildStartReq
-	(*PoolRebuildStopReq)(nil),           // 41: mgmt.PoolRebuildStopReq
-	(*PoolSelfHealEvalReq)(nil),          // 42: mgmt.PoolSelfHealEvalReq
-	(*ListPoolsResp_Pool)(nil),           // 43: mgmt.ListPoolsResp.Pool
-	(*ListContResp_Cont)(nil),            // 44: mgmt.ListContResp.Cont
-	(*PoolTransactions_Transaction)(nil), // 45: mgmt.PoolTransactions.Transaction
-	(*PoolHealth_Container)(nil),         // 46: mgmt.PoolHealth.Container
-	(*PoolHealth_Problem)(nil),           // 47: mgmt.PoolHealth.Problem
+	(PoolScrubReq_Action)(0),             // 4: mgmt.PoolScrubReq.Action
+	(*PoolCreateReq)(nil),                // 5: mgmt.PoolCreateReq
+	(*PoolCreateResp)(nil),               // 6: mgmt.PoolCreateResp
+	(*PoolDestroyReq)(nil),               // 7: mgmt.PoolDestroyReq
+	(*PoolDestroyResp)(nil),              // 8: mgmt.PoolDestroyResp
+	(*PoolEvictReq)(nil),                 // 9: mgmt.PoolEvictReq
+	(*PoolEvictResp)(nil),                // 10: mgmt.PoolEvictResp
+	(*PoolExcludeReq)(nil),               // 11: mgmt.PoolExcludeReq
+	(*PoolExcludeResp)(nil),              // 12: mgmt.PoolExcludeResp
+	(*PoolDrainReq)(nil),                 // 13: mgmt.PoolDrainReq
+	(*PoolDrainResp)(nil),                // 14: mgmt.PoolDrainResp
+	(*PoolExtendReq)(nil),                // 15: mgmt.PoolExtendReq
+	(*PoolExtendResp)(nil),               // 16: mgmt.PoolExtendResp
+	(*PoolResizeReq)(nil),                // 17: mgmt.PoolResizeReq
+	(*PoolResizeResp)(nil),               // 18: mgmt.PoolResizeResp
+	(*PoolReintReq)(nil),                 // 19: mgmt.PoolReintReq
+	(*PoolReintResp)(nil),                // 20: mgmt.PoolReintResp
+	(*ListPoolsReq)(nil),                 // 21: mgmt.ListPoolsReq
+	(*ListPoolsResp)(nil),                // 22: mgmt.ListPoolsResp
+	(*ListContReq)(nil),                  // 23: mgmt.ListContReq
+	(*ListContResp)(nil),                 // 24: mgmt.ListContResp
+	(*PoolQueryReq)(nil),                 // 25: mgmt.PoolQueryReq
+	(*StorageUsageStats)(nil),            // 26: mgmt.StorageUsageStats
+	(*PoolRebuildStatus)(nil),            // 27: mgmt.PoolRebuildStatus
+	(*PoolQueryResp)(nil),                // 28: mgmt.PoolQueryResp
+	(*PoolTransactions)(nil),             // 29: mgmt.PoolTransactions
+	(*PoolHealth)(nil),                   // 30: mgmt.PoolHealth
+	(*PoolProperty)(nil),                 // 31: mgmt.PoolProperty
+	(*PoolSetPropReq)(nil),               // 32: mgmt.PoolSetPropReq
+	(*PoolSetPropResp)(nil),              // 33: mgmt.PoolSetPropResp
+	(*PoolGetPropReq)(nil),               // 34: mgmt.PoolGetPropReq
+	(*PoolGetPropResp)(nil),              // 35: mgmt.PoolGetPropResp
+	(*PoolUpgradeReq)(nil),               // 36: mgmt.PoolUpgradeReq
+	(*PoolQueryTargetReq)(nil),           // 37: mgmt.PoolQueryTargetReq
+	(*StorageTargetUsage)(nil),           // 38: mgmt.StorageTargetUsage
+	(*PoolQueryTargetInfo)(nil),          // 39: mgmt.PoolQueryTargetInfo
+	(*PoolQueryTargetResp)(nil),          // 40: mgmt.PoolQueryTargetResp
+	(*PoolRebuildStartReq)(nil),          // 41: mgmt.PoolRebuildStartReq
+	(*PoolRebuildStopReq)(nil),           // 42: mgmt.PoolRebuildStopReq
+	(*PoolScrubReq)(nil),                 // 43: mgmt.PoolScrubReq
+	(*PoolScrubResp)(nil),                // 44: mgmt.PoolScrubResp
+	(*PoolSelfHealEvalReq)(nil),          // 45: mgmt.PoolSelfHealEvalReq
+	(*ListPoolsResp_Pool)(nil),           // 46: mgmt.ListPoolsResp.Pool
+	(*ListContResp_Cont)(nil),            // 47: mgmt.ListContResp.Cont
+	(*PoolTransactions_Transaction)(nil), // 48: mgmt.PoolTransactions.Transaction
+	(*PoolHealth_Container)(nil),         // 49: mgmt.PoolHealth.Container
+	(*PoolHealth_Problem)(nil),           // 50: mgmt.PoolHealth.Problem
+	(*PoolScrubResp_Run)(nil),            // 51: mgmt.PoolScrubResp.Run
+	(*PoolScrubResp_Object)(nil),         // 52: mgmt.PoolScrubResp.Object
+	(*PoolScrubResp_Device)(nil),         // 53: mgmt.PoolScrubResp.Device
 }
 var file_mgmt_pool_proto_depIdxs = []int32{
-	30, // 0: mgmt.PoolCreateReq.properties:type_name -> mgmt.PoolProperty
-	43, // 1: mgmt.ListPoolsResp.pools:type_name -> mgmt.ListPoolsResp.Pool
-	44, // 2: mgmt.ListContResp.containers:type_name -> mgmt.ListContResp.Cont
+	31, // 0: mgmt.PoolCreateReq.properties:type_name -> mgmt.PoolProperty
+	46, // 1: mgmt.ListPoolsResp.pools:type_name -> mgmt.ListPoolsResp.Pool
+	47, // 2: mgmt.ListContResp.containers:type_name -> mgmt.ListContResp.Cont
 	0,  // 3: mgmt.StorageUsageStats.media_type:type_name -> mgmt.StorageMediaType
 	2,  // 4: mgmt.PoolRebuildStatus.state:type_name -> mgmt.PoolRebuildStatus.State
 	2,  // 5: mgmt.PoolRebuildStatus.derived_state:type_name -> mgmt.PoolRebuildStatus.State
-	26, // 6: mgmt.PoolQueryResp.rebuild:type_name -> mgmt.PoolRebuildStatus
-	25, // 7: mgmt.PoolQueryResp.tier_stats:type_name -> mgmt.StorageUsageStats
+	27, // 6: mgmt.PoolQueryResp.rebuild:type_name -> mgmt.PoolRebuildStatus
+	26, // 7: mgmt.PoolQueryResp.tier_stats:type_name -> mgmt.StorageUsageStats
 	1,  // 8: mgmt.PoolQueryResp.state:type_name -> mgmt.PoolServiceState
-	29, // 9: mgmt.PoolQueryResp.health:type_name -> mgmt.PoolHealth
-	28, // 10: mgmt.PoolQueryResp.transactions:type_name -> mgmt.PoolTransactions
-	45, // 11: mgmt.PoolTransactions.in_doubt:type_name -> mgmt.PoolTransactions.Transaction
-	46, // 12: mgmt.PoolHealth.containers:type_name -> mgmt.PoolHealth.Container
-	47, // 13: mgmt.PoolHealth.problems:type_name -> mgmt.PoolHealth.Problem
-	30, // 14: mgmt.PoolSetPropReq.properties:type_name -> mgmt.PoolProperty
-	30, // 15: mgmt.PoolGetPropReq.properties:type_name -> mgmt.PoolProperty
-	30, // 16: mgmt.PoolGetPropResp.properties:type_name -> mgmt.PoolProperty
+	30, // 9: mgmt.PoolQueryResp.health:type_name -> mgmt.PoolHealth
+	29, // 10: mgmt.PoolQueryResp.transactions:type_name -> mgmt.PoolTransactions
+	48, // 11: mgmt.PoolTransactions.in_doubt:type_name -> mgmt.PoolTransactions.Transaction
+	49, // 12: mgmt.PoolHealth.containers:type_name -> mgmt.PoolHealth.Container
+	50, // 13: mgmt.PoolHealth.problems:type_name -> mgmt.PoolHealth.Problem
+	31, // 14: mgmt.PoolSetPropReq.properties:type_name -> mgmt.PoolProperty
+	31, // 15: mgmt.PoolGetPropReq.properties:type_name -> mgmt.PoolProperty
+	31, // 16: mgmt.PoolGetPropResp.properties:type_name -> mgmt.PoolProperty
 	0,  // 17: mgmt.StorageTargetUsage.media_type:type_name -> mgmt.StorageMediaType
 	3,  // 18: mgmt.PoolQueryTargetInfo.state:type_name -> mgmt.PoolQueryTargetInfo.TargetState
-	37, // 19: mgmt.PoolQueryTargetInfo.space:type_name -> mgmt.StorageTargetUsage
-	38, // 20: mgmt.PoolQueryTargetResp.infos:type_name -> mgmt.PoolQueryTargetInfo
-	21, // [21:21] is the sub-list for method output_type
-	21, // [21:21] is the sub-list for method input_type
-	21, // [21:21] is the sub-list for extension type_name
-	21, // [21:21] is the sub-list for extension extendee
-	0,  // [0:21] is the sub-list for field type_name
+	38, // 19: mgmt.PoolQueryTargetInfo.space:type_name -> mgmt.StorageTargetUsage
+	39, // 20: mgmt.PoolQueryTargetResp.infos:type_name -> mgmt.PoolQueryTargetInfo
+	4,  // 21: mgmt.PoolScrubReq.action:type_name -> mgmt.PoolScrubReq.Action
+	51, // 22: mgmt.PoolScrubResp.run:type_name -> mgmt.PoolScrubResp.Run
+	52, // 23: mgmt.PoolScrubResp.objects:type_name -> mgmt.PoolScrubResp.Object
+	53, // 24: mgmt.PoolScrubResp.devices:type_name -> mgmt.PoolScrubResp.Device
+	25, // [25:25] is the sub-list for method output_type
+	25, // [25:25] is the sub-list for method input_type
+	25, // [25:25] is the sub-list for extension type_name
+	25, // [25:25] is the sub-list for extension extendee
+	0,  // [0:25] is the sub-list for field type_name
 }
 
 func init() { file_mgmt_pool_proto_init() }
@@ -4772,7 +5324,7 @@ func file_mgmt_pool_proto_init() {
 			}
 		}
 		file_mgmt_pool_proto_msgTypes[38].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*PoolSelfHealEvalReq); i {
+			switch v := v.(*PoolScrubReq); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -4784,7 +5336,7 @@ func file_mgmt_pool_proto_init() {
 			}
 		}
 		file_mgmt_pool_proto_msgTypes[39].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ListPoolsResp_Pool); i {
+			switch v := v.(*PoolScrubResp); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -4796,7 +5348,7 @@ func file_mgmt_pool_proto_init() {
 			}
 		}
 		file_mgmt_pool_proto_msgTypes[40].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*ListContResp_Cont); i {
+			switch v := v.(*PoolSelfHealEvalReq); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -4808,7 +5360,7 @@ func file_mgmt_pool_proto_init() {
 			}
 		}
 		file_mgmt_pool_proto_msgTypes[41].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*PoolTransactions_Transaction); i {
+			switch v := v.(*ListPoolsResp_Pool); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -4820,7 +5372,7 @@ func file_mgmt_pool_proto_init() {
 			}
 		}
 		file_mgmt_pool_proto_msgTypes[42].Exporter = func(v interface{}, i int) interface{} {
-			switch v := v.(*PoolHealth_Container); i {
+			switch v := v.(*ListContResp_Cont); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -4832,7 +5384,67 @@ func file_mgmt_pool_proto_init() {
 			}
 		}
 		file_mgmt_pool_proto_msgTypes[43].Exporter = func(v interface{}, i int) interface{} {
+			switch v := v.(*PoolTransactions_Transaction); i {
+			case 0:
+				return &v.state
+			case 1:
+				return &v.sizeCache
+			case 2:
+				return &v.unknownFields
+			default:
+				return nil
+			}
+		}
+		file_mgmt_pool_proto_msgTypes[44].Exporter = func(v interface{}, i int) interface{} {
+			switch v := v.(*PoolHealth_Container); i {
+			case 0:
+				return &v.state
+			case 1:
+				return &v.sizeCache
+			case 2:
+				return &v.unknownFields
+			default:
+				return nil
+			}
+		}
+		file_mgmt_pool_proto_msgTypes[45].Exporter = func(v interface{}, i int) interface{} {
 			switch v := v.(*PoolHealth_Problem); i {
+			case 0:
+				return &v.state
+			case 1:
+				return &v.sizeCache
+			case 2:
+				return &v.unknownFields
+			default:
+				return nil
+			}
+		}
+		file_mgmt_pool_proto_msgTypes[46].Exporter = func(v interface{}, i int) interface{} {
+			switch v := v.(*PoolScrubResp_Run); i {
+			case 0:
+				return &v.state
+			case 1:
+				return &v.sizeCache
+			case 2:
+				return &v.unknownFields
+			default:
+				return nil
+			}
+		}
+		file_mgmt_pool_proto_msgTypes[47].Exporter = func(v interface{}, i int) interface{} {
+			switch v := v.(*PoolScrubResp_Object); i {
+			case 0:
+				return &v.state
+			case 1:
+				return &v.sizeCache
+			case 2:
+				return &v.unknownFields
+			default:
+				return nil
+			}
+		}
+		file_mgmt_pool_proto_msgTypes[48].Exporter = func(v interface{}, i int) interface{} {
+			switch v := v.(*PoolScrubResp_Device); i {
 			case 0:
 				return &v.state
 			case 1:
@@ -4851,14 +5463,14 @@ func file_mgmt_pool_proto_init() {
 		(*PoolProperty_Numval)(nil),
 		(*PoolProperty_Byteval)(nil),
 	}
-	file_mgmt_pool_proto_msgTypes[40].OneofWrappers = []interface{}{}
+	file_mgmt_pool_proto_msgTypes[42].OneofWrappers = []interface{}{}
 	type x struct{}
 	out := protoimpl.TypeBuilder{
 		File: protoimpl.DescBuilder{
 			GoPackagePath: reflect.TypeOf(x{}).PkgPath(),
 			RawDescriptor: file_mgmt_pool_proto_rawDesc,
-			NumEnums:      4,
-			NumMessages:   44,
+			NumEnums:      5,
+			NumMessages:   49,
 			NumExtensions: 0,
 			NumServices:   0,
 		},
