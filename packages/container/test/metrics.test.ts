@@ -61,6 +61,7 @@ describe('metrics of a pool', () => {
     expect(svc).toEqual([
       ['svc/broken_links', 'gauge', 0],
       ['svc/client_complaints', 'gauge', 0],
+      ['svc/damaged_objects', 'gauge', 0],
       ['svc/degraded', 'gauge', 0],
       ['svc/degraded_ranks', 'gauge', 0],
       ['svc/disabled_targets', 'gauge', 0],
@@ -69,6 +70,7 @@ describe('metrics of a pool', () => {
       ['svc/failing_ranks', 'gauge', 0],
       ['svc/failures_tolerated', 'gauge', 0],
       ['svc/leader', 'gauge', 0],
+      ['svc/lost_objects', 'gauge', 0],
       ['svc/map_version', 'counter', 1],
       ['svc/open_pool_handles', 'gauge', 0],
       ['svc/rebuild_stalled', 'gauge', 0],

@@ -78,7 +78,7 @@ describe('methods', () => {
   it('have the paths of the services', () => {
     expect(MgmtSvcService.poolCreate.path).toBe('/mgmt.MgmtSvc/PoolCreate');
     expect(CtlSvcService.setEngineLogMasks.path).toBe('/ctl.CtlSvc/SetEngineLogMasks');
-    expect(Object.keys(MgmtSvcService)).toHaveLength(55);
+    expect(Object.keys(MgmtSvcService)).toHaveLength(56);
     expect(Object.keys(CtlSvcService)).toHaveLength(18);
   });
 

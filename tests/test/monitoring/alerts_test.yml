@@ -152,12 +152,26 @@ tests:
       - {series: 'engine_io_latency_update_samples{rank="1"}', values: 0+60x90}
       - {series: 'engine_io_latency_update_sum{rank="2"}', values: 0x90}
       - {series: 'engine_io_latency_update_samples{rank="2"}', values: 0x90}
+      - {series: 'engine_pool_svc_lost_objects{pool="p",rank="0"}', values: 1x90}
+      - {series: 'engine_pool_svc_lost_objects{pool="q",rank="0"}', values: 0x90}
+      - {series: 'engine_pool_svc_damaged_objects{pool="p",rank="0"}', values: 0x90}
+      - {series: 'engine_pool_svc_damaged_objects{pool="q",rank="0"}', values: 2x90}
     alert_rule_test:
       - eval_time: 90m
         alertname: DaosCorruptionDetected
         exp_alerts:
           - exp_labels: {severity: warning, pool: p, rank: '0'}
             exp_annotations: {summary: 'Pool p has corrupt data on rank 0. Run: dmg storage query list-devices --health'}
+      - eval_time: 90m
+        alertname: DaosPoolDataLost
+        exp_alerts:
+          - exp_labels: {severity: critical, pool: p}
+            exp_annotations: {summary: 'Pool p has data without an intact copy. For the files, run: daos health check'}
+      - eval_time: 90m
+        alertname: DaosPoolDataDamaged
+        exp_alerts:
+          - exp_labels: {severity: warning, pool: q}
+            exp_annotations: {summary: 'Pool q has corrupt copies, or copies that disagree. For the files, run: daos health check'}
       - eval_time: 90m
         alertname: DaosTransactionStuck
         exp_alerts:

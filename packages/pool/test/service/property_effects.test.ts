@@ -40,15 +40,17 @@ describe('pool service: effects of properties', () => {
   });
 
   it.each([
-    ['data_sync', false],
-    ['incremental', true],
-  ])('lets a returning target keep its replicas only with reintegration:incremental (%s)', async (reintegration, keepsReplicas) => {
+    ['data_sync', [[1]]],
+    ['incremental', []],
+  ])('lets a returning target keep its replicas, and scrubs them only with reintegration:data_sync (%s)', async (reintegration, wanted) => {
     await fixture.create({ props: props({ reintegration }) });
     const change = (op: MapOp) => poolChangeTargets(fixture.service, fixture.op(), { op, targets: [{ rank: 1 }], source: 'admin' });
     await change(MapOp.EXCLUDE);
-    const stopped = new Error('discard was requested');
-    const discard = (_targets: unknown, options: object) => Promise.reject(Object.assign(stopped, options));
+    const [discards, scrubbed]: [object[], number[][]] = [[], []];
+    const discard = async (_targets: unknown, options: object) => void discards.push(options);
     Object.defineProperty(fixture.service, 'rebuild', { value: { discard, status: { errorStatus: 0 } } });
-    await expect(change(MapOp.REINT)).rejects.toMatchObject({ message: stopped.message, keepsReplicas });
+    Object.defineProperty(fixture.service, 'scrub', { value: { verifyRanks: async (ranks: number[]) => void scrubbed.push(ranks) } });
+    await change(MapOp.REINT);
+    expect([discards, scrubbed]).toEqual([[{ keepsReplicas: true }], wanted]);
   });
 });

@@ -19,7 +19,10 @@ const PAGE_SLACK = 4;
 const AKEYS_IN_FLIGHT = 4;
 const NO_CONTENT: KeyContent = { lanes: [], prints: [] };
 
-export interface SummaryHost extends ReaderHost, RepairHost, Pick<VosShardExport, 'isInDoubt'> {}
+export interface SummaryHost extends ReaderHost, RepairHost, Pick<VosShardExport, 'isInDoubt'> {
+  /** No aggregation has gone beyond this epoch. A shard that was just opened knows no bound but the present. */
+  aggregationLimit(): Epoch;
+}
 
 /**
  * Summarizes the next keys of an object on this shard. It reads all that the views show, and repairs what does not match its checksums.
@@ -56,7 +59,7 @@ export async function summarizeShard(
     summaries.set(outline, await summarizeKey(counting, place, outline, views, () => counts.hasDoubts));
   });
   const keys = outlines.flatMap((outline) => summaries.get(outline) ?? []).filter(({ life }) => life.length > 0);
-  const isOutdated = await host.withShard((vos) => upTo < vos.unchangedFrom());
+  const isOutdated = upTo < host.aggregationLimit() && (await host.withShard((vos) => upTo < vos.unchangedFrom()));
   return { keys, next, isOutdated, ...counts };
 }
 

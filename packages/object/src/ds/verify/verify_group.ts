@@ -69,7 +69,7 @@ export interface GroupVerdict {
   repaired: number;
   /** Some member or key could not be verified. */
   isPartial: boolean;
-  /** The successor lacks what the member that it replaces has. */
+  /** The successor differs from the member that it replaces, or from all others. */
   isSuccessorWrong: boolean;
 }
 
@@ -164,7 +164,7 @@ class Verification {
     const shard = witnesses.find(({ member }) => member.isSuccessor)?.member.shard;
     const pair = witnesses.filter(({ member }) => member.shard === shard);
     const others = witnesses.filter(({ member }) => !member.isSuccessor);
-    return pair.length > 1 && (differenceOf(pair, code) !== undefined || differenceOf(others, code) === undefined);
+    return shard !== undefined && (differenceOf(pair, code) !== undefined || differenceOf(others, code) === undefined);
   }
 
   private noteDamage(name: KeyName, witnesses: readonly MemberWitness[]): void {

@@ -131,9 +131,10 @@ export class Pull {
         await this.fillOnce(shard);
         const { container, oidHi: hi, oidLo: lo, layoutVersion } = shard;
         const copied = this.copied.get(shard);
-        if (copied)
-          await this.verifying.run(() => this.verifier.verify(container, { oid: { hi, lo }, shard: shard.shard, layoutVersion }, copied));
-        return;
+        const unit = { oid: { hi, lo }, shard: shard.shard, layoutVersion };
+        if (!copied || (await this.verifying.run(() => this.verifier.verify(container, unit, copied)))) return;
+        copied.replacesAll = true;
+        this.context.counts.objects--;
       } catch (error) {
         // destroyed meanwhile, here or there
         if (isDaosError(error, 'NONEXIST') && !(await this.context.placeRulesNow(shard.container))) return;
@@ -322,8 +323,9 @@ export class Pull {
     const retry = context.patience();
     const copied = this.copied.get(shard) ?? new CopiedDkeys();
     this.copied.set(shard, copied);
+    const { digests: _digests, outdated: _outdated, ...uncompared } = from;
     const { records, bytes } = await vosShardCopy(vos, {
-      ...from,
+      ...(copied.replacesAll ? { ...uncompared, settled: settings.epoch } : from),
       read: (request) => {
         if (!request.anchor && !request.withoutData) copied.add(request.dkeys);
         return from.read(request);

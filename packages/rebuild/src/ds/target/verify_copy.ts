@@ -1,5 +1,6 @@
-import { ComponentStatus, DaosError, objectIdToString, type UnitOid, type Uuid } from '@daos/common';
+import { ComponentFlag, ComponentStatus, DaosError, objectIdToString, type UnitOid, type Uuid } from '@daos/common';
 import { isReturning } from '@daos/common/internal';
+import { getLogger } from '@daos/gurt';
 import { rangeOfDkey } from '@daos/object/internal';
 
 import { isUnreadable, type VerifiedContainer } from '../scrub/target/pool_verifier.js';
@@ -11,10 +12,14 @@ import { flavoursOf } from './serve_reads.js';
 /** Beyond that, one verification of the whole shard costs less. */
 const DKEYS_MAX = 256;
 
+const log = getLogger('rebuild');
+
 /** The dkeys that a copy has read from its sources. */
 export class CopiedDkeys {
   /** Undefined: all. */
   keys: Uint8Array[] | undefined = [];
+  /** What this target had kept has proved wrong, so nothing of it may stay. */
+  replacesAll = false;
 
   add(dkeys: readonly Uint8Array[] | undefined): void {
     if (dkeys && this.keys && this.keys.length + dkeys.length <= DKEYS_MAX) this.keys.push(...dkeys.map((key) => Uint8Array.from(key)));
@@ -33,24 +38,28 @@ export class CopyVerifier {
   }
 
   /**
-   * Reads back what was copied, and all of the shard if it replaces one that is still in service. Corrupt chunks are repaired from the
-   * group. DER_MISMATCH if it lacks what the shard that it replaces has. Any other finding is reported, and the run goes on.
+   * Reads back the shard; of one that has only caught up with a short absence, what was copied. Corrupt chunks are repaired from the group.
+   * False if it is wrong and has to be copied again. After that, DER_MISMATCH if it is to replace a shard in service. Any other finding is
+   * reported, and the run goes on.
    */
-  async verify(uuid: Uuid, unit: UnitOid, { keys }: CopiedDkeys): Promise<void> {
-    const { xs, settings, placement, signal } = this.context;
+  async verify(uuid: Uuid, unit: UnitOid, { keys, replacesAll }: CopiedDkeys): Promise<boolean> {
+    const { xs, settings, placement, signal, self } = this.context;
     const container = await this.container(uuid);
-    if (!container) return;
+    if (!container) return true;
     const replaces = readableGroup(placement, unit, container).some(({ shard }) => shard === unit.shard);
-    const successor = { isCompared: !(this.isAnyReturning && isUnreplicated(unit)) };
+    const isCatchingUp = !replaces && ((settings.map.targetOf(self.rank, self.target)?.flags ?? 0) & ComponentFlag.DOWN2UP) !== 0;
+    const successor = { isCompared: !(this.isAnyReturning && isUnreplicated(unit)), mayBeCopiedAgain: !replacesAll };
     const job = { container, unit, successor, isUrgent: true, signal, skips: (_: unknown, error: unknown) => isUnreadable(error) };
-    for (const range of keys && !replaces ? keys.map((dkey) => rangeOfDkey(dkey, flavoursOf(unit.oid))) : [{}]) {
+    for (const range of keys && isCatchingUp ? keys.map((dkey) => rangeOfDkey(dkey, flavoursOf(unit.oid))) : [{}]) {
       const { isSuccessorWrong, finding } = await scrubberOf(xs, settings.pool).verifier.verify({ ...job, ...range });
       if (!isSuccessorWrong) continue;
-      throw new DaosError(
-        'MISMATCH',
-        `the new shard of object ${objectIdToString(unit.oid)} is not equal to the old one: ${finding?.detail}`,
-      );
+      const detail = `the new shard of object ${objectIdToString(unit.oid)} is wrong: ${finding?.detail}`;
+      if (replacesAll && replaces) throw new DaosError('MISMATCH', detail);
+      if (replacesAll) continue;
+      log.warn(`${detail}; copying all of it again`);
+      return false;
     }
+    return true;
   }
 
   private container(uuid: Uuid): Promise<VerifiedContainer | undefined> {

@@ -4,6 +4,7 @@ import {
   UUID_NIL,
   hlcToMs,
   hlcToUnixNs,
+  objectIdToString,
   pause,
   type Epoch,
   type PoolMap,
@@ -14,6 +15,7 @@ import { isInService, isUnknownRpc } from '@daos/common/internal';
 import { errorMessage, forEachLimit, getLogger } from '@daos/gurt';
 import { groupBy, severityOf } from '@daos/object/internal';
 import { DamageState, type PoolDeviceErrors, type PoolScrubCounts, type PoolScrubRun } from '@daos/pool/internal';
+import { DAMAGE_STATE_NAMES } from '@daos/pool/rpc';
 
 import type { GroupDamage, ScrubOrder, ScrubProgress } from '../../../scrub_rpc.js';
 import { GROUPS_MAX, isSameGroup, withErrors, withGroup, type DeviceScope, type ScrubRecord, type StoredOrder } from './record.js';
@@ -104,6 +106,10 @@ export class ScrubLeader {
     if (isOfRebuild && damage.state === DamageState.LOST) this.rebuildLosses++;
     return this.change((record) => {
       const known = record.groups.find((one) => isSameGroup(one, damage));
+      if (known?.state !== damage.state) {
+        const subject = `object ${objectIdToString(damage.unit.oid)} of container ${damage.container}`;
+        log.error(`${this.host.name}: the verifier reports ${subject} as ${DAMAGE_STATE_NAMES[damage.state]}`);
+      }
       // A new entry object also voids a recheck that began before.
       return withGroup(record, known && severityOf(known) > severityOf(damage) ? { ...known } : damage, this.host.now());
     });

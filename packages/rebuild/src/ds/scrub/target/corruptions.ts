@@ -1,6 +1,8 @@
+import { hash } from 'node:crypto';
+
 import { UUID_NIL, objectIdToString, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas, type Xstream } from '@daos/engine';
-import { LruMap, Upkeep, errorMessage, getLogger } from '@daos/gurt';
+import { Upkeep, errorMessage, getLogger } from '@daos/gurt';
 import { dsPoolDrainSelf, type DsPoolChild } from '@daos/pool/ds';
 import type { VosVersion } from '@daos/vos';
 import { keyName, type AkeyPlace, type ScrubStatistics } from '@daos/vos/internal';
@@ -10,6 +12,8 @@ import { callLeader } from './leader_calls.js';
 
 /** Values that could not be repaired are found again and again. */
 const KNOWN_MAX = 65_536;
+const STORED_MAX = 4096;
+const NAME_LENGTH = 11;
 const REPORT_RETRY_MS = 5000;
 
 const log = getLogger('csum');
@@ -17,7 +21,9 @@ const log = getLogger('csum');
 /** Counts the errors of one pool on one target, each once: in the log, as events, for the device and for the pool's record. */
 export class Corruptions {
   readonly reports: Upkeep;
-  private readonly known = new LruMap<string, true>(KNOWN_MAX);
+  /** The oldest first. */
+  private readonly known: Set<string>;
+  private isChanged = false;
   private readonly unreported = { checksum: 0, io: 0, repaired: 0 };
   private ioErrors: number;
   private count = 0;
@@ -26,7 +32,9 @@ export class Corruptions {
     private readonly xs: Xstream,
     private readonly child: DsPoolChild,
     private readonly statistics: ScrubStatistics,
+    stored: readonly string[] = [],
   ) {
+    this.known = new Set(stored);
     this.ioErrors = this.deviceIoErrors;
     this.reports = new Upkeep(() => this.report(), {
       retryMs: REPORT_RETRY_MS,
@@ -43,7 +51,8 @@ export class Corruptions {
     const { xs, child } = this;
     const name = nameOf(container, place, version);
     if (this.known.has(name)) return;
-    this.known.set(name, true);
+    if (this.known.add(name).size > KNOWN_MAX) this.known.delete(this.known.values().next().value as string);
+    this.isChanged = true;
     if (isCopied) return;
     const objId = `${objectIdToString(place.oid.oid)}.${place.oid.shard}`;
     const msg = `data corruption detected on target ${xs.target}: object ${objId}, epoch ${version.epoch}`;
@@ -60,7 +69,9 @@ export class Corruptions {
 
   repaired(container: Uuid, place: AkeyPlace, version: VosVersion, isCopied: boolean): void {
     log.info('a corrupted value was repaired', fieldsOf(container, place, version));
-    if (!this.known.delete(nameOf(container, place, version)) || isCopied) return;
+    if (!this.known.delete(nameOf(container, place, version))) return;
+    this.isChanged = true;
+    if (isCopied) return;
     this.statistics.repairs.add(1);
     this.unreported.repaired++;
     this.reports.request();
@@ -68,6 +79,13 @@ export class Corruptions {
 
   unrepaired(container: Uuid, place: AkeyPlace, version: VosVersion, error: unknown): void {
     log.warn('a corrupted value could not be repaired', { ...fieldsOf(container, place, version), error: errorMessage(error) });
+  }
+
+  /** See `ScrubState.corrupt`. Undefined: they are as at the last call. */
+  takeChanged(): string[] | undefined {
+    const { isChanged } = this;
+    this.isChanged = false;
+    return isChanged ? [...this.known].slice(-STORED_MAX) : undefined;
   }
 
   /** Takes over the I/O errors that the device has counted since the last call. */
@@ -102,7 +120,8 @@ export class Corruptions {
 
 function nameOf(container: Uuid, { oid, dkey, akey }: AkeyPlace, { epoch, recx }: VosVersion): string {
   const keys = [dkey, akey].map((key) => keyName(key.subarray(0, 64)));
-  return [container, objectIdToString(oid.oid), oid.shard, epoch, recx?.idx, ...keys].join();
+  const place = [container, objectIdToString(oid.oid), oid.shard, epoch, recx?.idx, ...keys].join();
+  return hash('sha256', place, 'base64url').slice(0, NAME_LENGTH);
 }
 
 function fieldsOf(container: Uuid, { oid, dkey, akey }: AkeyPlace, { epoch, recx }: VosVersion): Record<string, string> {

@@ -22,6 +22,8 @@ export interface ScrubState {
   ordered?: { readonly id: string; readonly cursor: Cursor; isDone: boolean } | undefined;
   /** Read by the last complete scheduled pass. */
   lastBytes: number;
+  /** Digests of the places of corrupt values that are counted and not repaired, so that a restart does not count them again. */
+  corrupt?: readonly string[] | undefined;
 }
 
 export function newCursor(): Cursor {

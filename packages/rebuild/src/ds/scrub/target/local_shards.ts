@@ -1,6 +1,6 @@
 import { DaosError, isDaosError, type UnitOid, type Uuid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
-import { SCRUB_HOOKS, dsContViews } from '@daos/container/internal';
+import { SCRUB_HOOKS, dsContAggregationGap, dsContViews } from '@daos/container/internal';
 import { dsDtx } from '@daos/dtx/ds';
 import { ReqType, type TargetXstream } from '@daos/engine';
 import { erasureOf, summarizeShard, type PoolRules, type ShardSummary, type SummaryHost, type SummaryRange } from '@daos/object/internal';
@@ -59,7 +59,7 @@ export class LocalShards {
     };
     try {
       const isInDoubt: SummaryHost['isInDoubt'] = (dtx) => dsDtx(xs).isInDoubt(place, dtx);
-      const host = { ...this.repairHost(request), verified, isInDoubt };
+      const host = { ...this.repairHost(request), verified, isInDoubt, aggregationLimit: () => xs.hlc.get() - dsContAggregationGap(xs) };
       return { ...(await summarizeShard(host, { oid: unit, flavours: flavoursOf(unit.oid) }, range)), isBusy: xs.sched.hasClients };
     } catch (error) {
       // The container may be open nowhere, so that nothing else would decide it.
@@ -72,7 +72,12 @@ export class LocalShards {
     }
   }
 
-  private repairHost({ container, unit, cellRecords, isCopied = false }: SummaryRequest): Omit<SummaryHost, 'verified'> {
+  private repairHost({
+    container,
+    unit,
+    cellRecords,
+    isCopied = false,
+  }: SummaryRequest): Omit<SummaryHost, 'verified' | 'aggregationLimit'> {
     const { xs, child, rules, corruptions } = this.host;
     const pool = child.uuid;
     return {

@@ -59,7 +59,7 @@ export class PoolScrubber implements PassHost {
     this.store = vosScrubStore(child.vos);
     this.state = this.load();
     this.telemetry = new ScrubTelemetry(child.uuid, statistics);
-    this.corruptions = new Corruptions(xs, child, statistics);
+    this.corruptions = new Corruptions(xs, child, statistics, this.state.corrupt);
     this.local = new LocalShards({ xs, child, rules, corruptions: this.corruptions, statistics, signal });
     this.verifier = new PoolVerifier(xs, child.uuid, rules, this.local);
     this.suspects = new Suspects(this.verifier, signal);
@@ -86,6 +86,7 @@ export class PoolScrubber implements PassHost {
     this.interrupted.abort();
     void this.corruptions.reports.stop();
     await this.running;
+    this.saveCorrupt();
     this.telemetry.remove();
   }
 
@@ -115,7 +116,7 @@ export class PoolScrubber implements PassHost {
       const { signal } = (this.interrupted = new AbortController());
       const { order, state } = this;
       try {
-        this.corruptions.watchDevice();
+        this.look();
         if (order && state.ordered?.isDone === false) await this.runOrdered(order, state.ordered, signal);
         else if (performance.now() >= this.retryAtMs && this.schedule.isDue(state.scheduled !== undefined)) await this.runScheduled(signal);
       } catch (error) {
@@ -159,6 +160,8 @@ export class PoolScrubber implements PassHost {
     await this.runPass(cursor, { isUrgent: false, takesAll: false, exempt, signal, pace });
     statistics.completePass(schedule.elapsedMs);
     schedule.complete();
+    if (cursor.unverified > 0)
+      log.warn(`the scheduled scrub of pool ${child.uuid} could not verify ${cursor.unverified} redundancy groups`);
     Object.assign(state, { scheduled: undefined, lastBytes: cursor.bytes });
     if (cursor.objects > 0) this.tryToStore(() => this.store.lastPass.save(startedWallMs));
     if (cursor.objects > 0 || this.store.load()) this.save();
@@ -166,7 +169,13 @@ export class PoolScrubber implements PassHost {
 
   private look(): void {
     this.corruptions.watchDevice();
+    this.saveCorrupt();
     this.telemetry.publish();
+  }
+
+  private saveCorrupt(): void {
+    const corrupt = this.corruptions.takeChanged();
+    if (corrupt) this.save(corrupt);
   }
 
   private async runPass(cursor: Cursor, rules: PassRules): Promise<void> {
@@ -199,7 +208,8 @@ export class PoolScrubber implements PassHost {
     }
   }
 
-  private save(): void {
+  private save(corrupt = this.corruptions.takeChanged()): void {
+    this.state.corrupt = corrupt ?? this.state.corrupt;
     this.savedMs = performance.now();
     this.tryToStore(() => this.store.save(scrubStateEncode(this.state)));
   }

@@ -46,8 +46,8 @@ export interface Verification extends VerifiedRange {
   readonly epoch?: Epoch | undefined;
   readonly isUrgent: boolean;
   readonly signal: AbortSignal;
-  /** A rebuild has filled `unit` on this target. Unless it is compared, only its checksums are verified. */
-  readonly successor?: { readonly isCompared: boolean };
+  /** A rebuild has filled `unit` on this target. Unless it is compared, only its checksums are verified. A wrong one is no damage if it is copied again. */
+  readonly successor?: { readonly isCompared: boolean; readonly mayBeCopiedAgain: boolean };
   /** The leader learns the result in another way. */
   readonly isUnreported?: boolean;
   /** Whether to go on without a member that fails. Otherwise a transient error is waited out. */
@@ -87,8 +87,9 @@ export class PoolVerifier {
         isSettled: () => this.isSettled(job),
         retry: (error) => retry(error),
         onPage: async (page) => {
-          const { finding } = page.verdict;
-          if (finding && finding !== reported && !job.isUnreported) await this.report(job, (reported = finding));
+          const { finding, isSuccessorWrong } = page.verdict;
+          const isUnreported = job.isUnreported || (isSuccessorWrong && job.successor?.mayBeCopiedAgain);
+          if (finding && finding !== reported && !isUnreported) await this.report(job, (reported = finding));
           await job.onPage?.(page);
           retry = patience(job.signal);
         },
