@@ -12,6 +12,7 @@ import { WORKSPACE } from '../commands.js';
 import { mountObstacle } from '../mounts.js';
 import { Coverage } from './coverage.js';
 import { generatePlan } from './generator.js';
+import { SUCCESS_SHARE_MIN, hasEnoughSuccess, shareText, totalOf } from './model/calls.js';
 import { firstOfEachKind } from './model/violation.js';
 import { OPERATIONS } from './operations/index.js';
 import { USAGE, parseOptions, type Options } from './options.js';
@@ -27,6 +28,7 @@ const { signal } = interruption;
 const covered = new Coverage();
 const results: RunResult[] = [];
 let hasGivenUp = false;
+let hasCheckedLittle = false;
 
 const failedCount = (): number => results.filter(({ violations }) => violations.length > 0).length;
 const pairsOf = ({ dir }: Options): string => join(dir, 'pairs.json');
@@ -50,7 +52,7 @@ async function run(plan: Plan, options: Options): Promise<RunResult> {
   results.push(result);
   const verdict = violations.length === 0 ? (signal.aborted ? 'was interrupted' : 'passed') : 'FAILED';
   console.log(
-    `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${calls.succeeded} calls, ${calls.failed} errors`,
+    `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${shareText(calls)}`,
   );
   if (inherited > 0) console.log(`  ${inherited} reads showed damage by the previous release`);
   for (const { property, message, foundAt } of firstOfEachKind(violations).slice(0, VIOLATIONS_SHOWN_MAX))
@@ -88,6 +90,10 @@ async function explore(options: Options): Promise<void> {
   const pairsAmong = (count: number): number => (count * (count - 1)) / 2;
   const possible = pairsAmong(OPERATIONS.length) - pairsAmong(OPERATIONS.filter(({ breaksDevice }) => breaksDevice).length);
   console.log(`${results.length} seeds in ${elapsed()}, of which ${failedCount()} failed`);
+  const calls = totalOf(results.map((result) => result.calls));
+  console.log(`In total, ${shareText(calls)}`);
+  hasCheckedLittle = !signal.aborted && !hasEnoughSuccess(calls);
+  if (hasCheckedLittle) console.log(`FAILED: with less than ${100 * SUCCESS_SHARE_MIN} %, the run has checked little. --keep shows the errors.`);
   console.log(
     `Of ${possible} pairs of operations, ${covered.pairCount} overlapped; ${Coverage.read(pairsOf(options)).pairCount} in all runs`,
   );
@@ -112,4 +118,4 @@ async function main(): Promise<void> {
 
 await main().catch(giveUp);
 // Calls to a system that is gone may still be retrying.
-process.exit(failedCount() > 0 ? 1 : hasGivenUp ? 2 : signal.aborted ? 130 : 0);
+process.exit(failedCount() > 0 || hasCheckedLittle ? 1 : hasGivenUp ? 2 : signal.aborted ? 130 : 0);

@@ -11,7 +11,7 @@ import { operationNamed } from './operations/index.js';
 import type { Operation } from './operations/operation.js';
 import { PLAN, isSetting, type Configuration, type Plan, type PlannedStep } from './plan.js';
 
-export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with NAME,...] [--checkout DIR] [--dir DIR]
+export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with NAME,...] [--checkout DIR] [--dir DIR] [--keep]
        npm run thrash -- --replay PLAN [--checkout DIR] [--dir DIR]
        npm run thrash -- --shorten PLAN [--minutes M] [--checkout DIR] [--dir DIR]
 
@@ -22,6 +22,7 @@ Runs users, commands and faults against each other on real systems, one for each
                   hasDisks selects the systems of "daos_local start --disk"
   --checkout DIR  test the programs of another built checkout
   --dir DIR       keep failures and the counts of pairs there (default: build/thrash)
+  --keep          also keep the plans and logs of seeds that pass
   --replay PLAN   run the plan.json of a failure again
   --shorten PLAN  remove its steps while its first violation recurs`;
 
@@ -34,6 +35,7 @@ export interface Options {
   readonly settings: readonly string[];
   readonly checkout: string;
   readonly dir: string;
+  readonly keepsAll: boolean;
   readonly plan: Plan | undefined;
   readonly shortens: boolean;
 }
@@ -50,7 +52,7 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     replay: text,
     shorten: text,
   };
-  const { values } = parseArgs({ args: [...args], options: { ...options, help: { type: 'boolean', short: 'h' } } });
+  const { values } = parseArgs({ args: [...args], options: { ...options, keep: { type: 'boolean' }, help: { type: 'boolean', short: 'h' } } });
   if (values.help) return undefined;
   for (const [name, value] of Object.entries(values)) if (value === '') throw new Error(`--${name} is empty: give it a value`);
   const planPath = values.replay ?? values.shorten;
@@ -71,7 +73,7 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     pathOf(values.dir ?? join(WORKSPACE, 'build/thrash')),
     planPath === undefined ? undefined : readPlan(pathOf(planPath)),
   ];
-  return { seed: Number(seed), minutes: Number(minutes), required, settings, checkout, dir, plan, shortens: values.shorten !== undefined };
+  return { seed: Number(seed), minutes: Number(minutes), required, settings, checkout, dir, keepsAll: values.keep === true, plan, shortens: values.shorten !== undefined };
 }
 
 /** npm has changed the working directory. */

@@ -11,6 +11,8 @@ import type { World } from './world.js';
 const ROUND_MS_MIN = 8000;
 /** Steps that take longer are probably waiting for the recovery. */
 const ROUND_MS_MAX = 25_000;
+/** A user who could not even begin waits up to this long. */
+const RETRY_MS_MAX = 4000;
 
 /**
  * 1. The commands that must be refused run alone.
@@ -20,6 +22,7 @@ const ROUND_MS_MAX = 25_000;
  */
 export async function runRound(world: World, planned: readonly PlannedStep[], coverage: Coverage): Promise<void> {
   const ending = new AbortController();
+  world.ending = ending.signal;
   const steps = planned.map((one) => new Step(world, one, ending.signal));
   world.devices = (await world.servers.devices()).filter(({ isUsed }) => isUsed).sort((a, b) => a.path.localeCompare(b.path));
   if (world.needsUpgrade) world.conditions.begin(/NOTSUPPORTED.*(pool upgrade|upgrade of its pool is still running)/s);
@@ -32,8 +35,10 @@ export async function runRound(world: World, planned: readonly PlannedStep[], co
     const operation = operationNamed(step.planned.operation);
     await world.sleep(step.planned.atMs);
     await coverage.during(operation.name, async () => {
-      do await world.attempt(operation.name, () => operation.run(world, step));
-      while (isOfUser(step) && !ending.signal.aborted && !world.isClosed);
+      const once = (): Promise<unknown> => operation.run(world, step);
+      if (!isOfUser(step)) return void (await world.attempt(operation.name, once));
+      do if (!(await world.supervise(operation.name, once))) await step.think(RETRY_MS_MAX);
+      while (!ending.signal.aborted && !world.isClosed);
     });
     world.log(`${operation.name} has ended`);
   };

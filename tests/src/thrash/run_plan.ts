@@ -9,6 +9,7 @@ import { checkData } from './checks/data.js';
 import { Logs } from './checks/logs.js';
 import { checkSpaceReturns } from './checks/space.js';
 import type { Coverage } from './coverage.js';
+import type { CallCounts } from './model/calls.js';
 import { Violation } from './model/violation.js';
 import { operationNamed } from './operations/index.js';
 import type { Plan } from './plan.js';
@@ -24,6 +25,8 @@ export interface RunSettings {
   readonly checkout: string;
   /** It gets a directory for each failure. */
   readonly dir: string;
+  /** And for each seed that passes. */
+  readonly keepsAll: boolean;
   readonly coverage: Coverage;
   /** No round but the first begins after this time. */
   readonly endsAt: number;
@@ -36,7 +39,7 @@ export interface RunResult {
   /** With the rounds that have run. */
   readonly plan: Plan;
   readonly violations: readonly Violation[];
-  readonly calls: World['calls'];
+  readonly calls: CallCounts;
   /** Reads of raw objects whose difference from the model the previous release may have caused. */
   readonly inherited: number;
   /** The plan and the logs of a failure. */
@@ -44,7 +47,7 @@ export interface RunResult {
 }
 
 /** Runs a plan on a new system, for as long as that recovers: one frequent fault must not hide the others. */
-export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, signal, giveUp }: RunSettings): Promise<RunResult> {
+export async function runPlan(whole: Plan, { checkout, dir, keepsAll, coverage, endsAt, signal, giveUp }: RunSettings): Promise<RunResult> {
   requireSpace(tmpdir(), whole.configuration.ranks);
   // Within the start, a slow build would count as a hang of the system.
   if (whole.configuration.isPoolOld) await earlierRelease();
@@ -85,7 +88,7 @@ export async function runPlan(whole: Plan, { checkout, dir, coverage, endsAt, si
   const violations = [...world.violations];
   let keptIn: string | undefined;
   try {
-    if (violations.length > 0) keptIn = keep(world, plan, dir);
+    if (violations.length > 0 || keepsAll) keptIn = keep(world, plan, dir);
   } catch (cause) {
     giveUp(
       new Error(`cannot keep the failure in ${dir}: ${errorMessage(cause)}. Choose another --dir. Its plan.json: ${JSON.stringify(plan)}`),

@@ -3,6 +3,7 @@ import { dirname, join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
+import { pause } from '@daos/common';
 import { assert, errorMessage } from '@daos/gurt';
 
 import type { Tree } from '../simulation/workloads/history/ledger.js';
@@ -12,6 +13,7 @@ import { MountAccess } from './access/mount_access.js';
 import { ProgramAccess } from './access/program_access.js';
 import { RawAccess } from './access/raw_access.js';
 import { S3Access } from './access/s3_access.js';
+import { Calls } from './model/calls.js';
 import { Conditions, NO_SPACE } from './model/conditions.js';
 import { Contents } from './model/contents.js';
 import { Discards } from './model/discards.js';
@@ -42,7 +44,9 @@ export class World {
   readonly conditions = new Conditions(this.nowMs);
   readonly versions = new Versions(this.nowMs);
   readonly violations: Violation[] = [];
-  readonly calls = { succeeded: 0, failed: 0 };
+  readonly calls = new Calls();
+  /** Aborted when only the users of the round are left, and between rounds. */
+  ending = AbortSignal.abort();
   contents = new Contents(new Map(FILES.flatMap((file, i) => [...treeWith(file, i + 1)])), this.nowMs);
   /** The oldest first. */
   snapshots: Snapshot[] = [];
@@ -156,12 +160,26 @@ export class World {
     return String(await this.servers.programs.run(line, options));
   }
 
-  /** Returns whether the work has succeeded. Its error is a violation unless something explains it. */
-  async attempt(who: string, work: () => Promise<unknown>): Promise<boolean> {
+  /** Returns whether the call has succeeded. Its error is a violation unless something explains it. */
+  async attempt(who: string, call: () => Promise<unknown>): Promise<boolean> {
+    const hasSucceeded = await this.supervise(who, call);
+    if (hasSucceeded) this.calls.succeeded++;
+    return hasSucceeded;
+  }
+
+  /** An `attempt` of a user, whose name begins `who`. It backs off after an error, as a program would. */
+  async request(who: string, call: () => Promise<unknown>): Promise<boolean> {
+    const hasSucceeded = await this.attempt(who, call);
+    const ms = this.calls.pauseAfter(who.replace(/ .*/, ''), hasSucceeded);
+    if (ms > 0) await pause(ms, this.ending);
+    return hasSucceeded;
+  }
+
+  /** An `attempt` of work whose calls count themselves, so that only its failure counts. */
+  async supervise(who: string, work: () => Promise<unknown>): Promise<boolean> {
     const startMs = this.nowMs();
     try {
       await work();
-      this.calls.succeeded++;
       return true;
     } catch (error) {
       this.stopped.signal.throwIfAborted();

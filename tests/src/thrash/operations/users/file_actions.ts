@@ -38,7 +38,7 @@ export class FileActions {
   }
 
   attempt(what: string, work: () => Promise<unknown>): Promise<boolean> {
-    return this.world.attempt(`${this.access.name} ${what} ${this.file.path}`, work);
+    return this.world.request(`${this.access.name} ${what} ${this.file.path}`, work);
   }
 
   saw(files: Tree, startMs: number): void {

@@ -27,7 +27,7 @@ export const lock: Operation = {
     await step.think(500);
     await Promise.all(
       world.mounts.map((mount) =>
-        world.attempt(`${mount.name} lock`, async () => held.push(await holdLock(world, mount, step.random.below(HELD_MS_MAX)))),
+        world.request(`${mount.name} lock`, async () => held.push(await holdLock(world, mount, step.random.below(HELD_MS_MAX)))),
       ),
     );
     const [a, b] = held;

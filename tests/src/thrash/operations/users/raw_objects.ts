@@ -28,7 +28,7 @@ export const rawObjects: Operation = {
         ...Array.from({ length: WRITERS }, () => write),
         ...(step.oneIn(RUNS_PER_SNAPSHOT) ? [() => raw.snapshot(container)] : []),
       ];
-      await Promise.all(calls.map((call) => world.attempt('rawObjects', call)));
+      await Promise.all(calls.map((call) => world.request('rawObjects', call)));
     });
   },
 };

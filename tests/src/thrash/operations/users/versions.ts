@@ -18,7 +18,7 @@ export const versions: Operation = {
       const { versions: listed } = await bucket.page({ prefix: path, 'max-keys': '4' });
       return listed.length > 0 ? step.pick(listed) : undefined;
     };
-    await world.attempt(`s3 ${action === 'mark' ? 'remove' : action} ${path}`, async () => {
+    await world.request(`s3 ${action === 'mark' ? 'remove' : action} ${path}`, async () => {
       if (action === 'replace') {
         const data = bytesOf(file, world.nextStamp());
         const id = await bucket.put(path, data);
