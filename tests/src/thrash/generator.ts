@@ -2,7 +2,7 @@ import { seededRandom, type Random } from '@daos/gurt';
 
 import type { Coverage } from './coverage.js';
 import { OPERATIONS } from './operations/index.js';
-import type { Operation, Role } from './operations/operation.js';
+import { conflictAmong, type Operation, type Role } from './operations/operation.js';
 import { pick } from './pick.js';
 import { settingsOf, type Configuration, type Plan, type PlannedStep } from './plan.js';
 
@@ -16,7 +16,7 @@ const COUNTS: readonly (readonly [Role, readonly number[]])[] = [
   ['owner', [2, 2, 3]],
   ['administrator', [0, 1, 1, 2, 2]],
   ['fault', [0, 1, 1, 2, 2]],
-  ['user', [4, 5]],
+  ['user', [5, 6]],
 ];
 /** Of so many random operations, the one that has met the round's others least often joins it. */
 const CANDIDATES = 3;
@@ -28,6 +28,8 @@ export interface GeneratorOptions {
   readonly providers: readonly string[];
   /** The programs under test cannot keep versions. */
   readonly lacksVersions?: boolean;
+  /** They cannot scrub on request, so flipped bits would add up from round to round. */
+  readonly lacksVerifier?: boolean;
   /** Every round has these. */
   readonly required?: readonly Operation[];
   /** Every configuration has these, in the words of `settingsOf`. */
@@ -39,10 +41,13 @@ const CONFIGURATIONS_MAX = 100_000;
 /** The same seed and coverage give the same plan. */
 export function generatePlan(seed: number, options: GeneratorOptions): Plan {
   const { providers, required = [], settings = [] } = options;
-  const [random, additions] = [seededRandom(seed), seededRandom(seed ^ 0x4a30)];
+  const [random, additions, features] = [seededRandom(seed), seededRandom(seed ^ 0x4a30), seededRandom(seed ^ 0x7c51)];
   for (let tried = 0; tried < CONFIGURATIONS_MAX; tried++) {
     const system = (seed + tried) % SEEDS_PER_DISK_HOST === 0 ? diskConfigurationOf(random) : configurationOf(random, providers);
-    const configuration = { ...withAdditions(additions, system), hasVersions: !options.lacksVersions && (seed + tried) % 2 === 1 };
+    const configuration = {
+      ...withFeatures(features, withAdditions(additions, system)),
+      hasVersions: !options.lacksVersions && (seed + tried) % 2 === 1,
+    };
     if (required.some((operation) => operation.applies?.(configuration) === false)) continue;
     if (!settings.every((setting) => settingsOf(configuration).includes(setting))) continue;
     return { seed, configuration, rounds: Array.from({ length: ROUNDS }, (_, i) => roundOf(random, configuration, i, options)) };
@@ -72,6 +77,9 @@ function configurationOf(random: Random, providers: readonly string[]): Configur
     isPoolSmall: oneIn(3),
     hasQuotas: oneIn(3),
     hasVersions: false,
+    hasLifecycle: false,
+    hasSmallChunks: false,
+    hasSecondPool: false,
     isPoolOld,
     hasPreviousServers: false,
   };
@@ -85,6 +93,12 @@ function withAdditions(random: Random, configuration: Configuration): Configurat
     return { ...configuration, hasTwoParities: true, ranks: 4, hasServerPerRank: false, hasSpareRank: false };
   if (isPoolOld || random.below(2) === 0) return configuration;
   return { ...configuration, hasPreviousServers: true, ranks: 3, hasServerPerRank: true, hasSpareRank: false };
+}
+
+/** `daos_local` has its own pool, container and gateway. */
+function withFeatures(random: Random, configuration: Configuration): Configuration {
+  const half = (): boolean => !configuration.hasDisks && random.below(2) === 0;
+  return { ...configuration, hasLifecycle: half(), hasSmallChunks: half(), hasSecondPool: half() };
 }
 
 function diskConfigurationOf(random: Random): Configuration {
@@ -108,17 +122,19 @@ function roundOf(
   random: Random,
   configuration: Configuration,
   index: number,
-  { coverage, required = [] }: GeneratorOptions,
+  { coverage, required = [], lacksVerifier }: GeneratorOptions,
 ): PlannedStep[] {
-  const possible = OPERATIONS.filter((operation) => operation.applies?.(configuration) !== false);
+  const possible = OPERATIONS.filter(
+    (operation) =>
+      operation.applies?.(configuration) !== false && (!lacksVerifier || !operation.usesUpRedundancy || required.includes(operation)),
+  );
   const chosen = possible.filter(
     (operation) => required.includes(operation) || operation.isInEveryRound || (index === 0 && operation.isInFirstRound),
   );
   const novelty = ({ name, isRisky }: Operation): number =>
     chosen.reduce((sum, other) => sum + (isRisky ? RISKY_WEIGHT : 1) / (1 + coverage.countOf(name, other.name)), 0);
   const choose = (among: readonly Operation[]): void => {
-    const mayBreakDevice = !chosen.some(({ breaksDevice }) => breaksDevice);
-    const left = among.filter((one) => !chosen.includes(one) && (mayBreakDevice || !one.breaksDevice));
+    const left = among.filter((one) => !chosen.includes(one) && conflictAmong([...chosen, one]) === undefined);
     if (left.length === 0) return;
     const candidates = Array.from({ length: CANDIDATES }, () => pick(random, left));
     chosen.push(candidates.reduce((best, one) => (novelty(one) > novelty(best) ? one : best)));

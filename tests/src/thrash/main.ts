@@ -15,9 +15,11 @@ import { generatePlan } from './generator.js';
 import { SUCCESS_SHARE_MIN, hasEnoughSuccess, shareText, totalOf } from './model/calls.js';
 import { firstOfEachKind } from './model/violation.js';
 import { OPERATIONS } from './operations/index.js';
+import { conflictAmong } from './operations/operation.js';
 import { USAGE, parseOptions, type Options } from './options.js';
 import { isRecurrence, planText, shorten, type Plan } from './plan.js';
 import { runPlan, type RunResult } from './run_plan.js';
+import { hasVerifier } from './system/programs.js';
 
 const VIOLATIONS_SHOWN_MAX = 20;
 const MINUTE_MS = 60_000;
@@ -51,9 +53,7 @@ async function run(plan: Plan, options: Options): Promise<RunResult> {
   covered.add(coverage);
   results.push(result);
   const verdict = violations.length === 0 ? (signal.aborted ? 'was interrupted' : 'passed') : 'FAILED';
-  console.log(
-    `seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${shareText(calls)}`,
-  );
+  console.log(`seed ${plan.seed} ${verdict} at ${elapsed()}: ${result.plan.rounds.length} rounds, ${shareText(calls)}`);
   if (inherited > 0) console.log(`  ${inherited} reads showed damage by the previous release`);
   for (const { property, message, foundAt } of firstOfEachKind(violations).slice(0, VIOLATIONS_SHOWN_MAX))
     console.log(`  ${property} at ${elapsed(foundAt)}: ${message}`);
@@ -84,16 +84,21 @@ async function replay(plan: Plan, options: Options): Promise<void> {
 async function explore(options: Options): Promise<void> {
   const providers = ['ofi+tcp', 'libfabric+tcp'].filter((provider) => isProviderUsable(provider, 'lo'));
   const lacksVersions = !existsSync(join(options.checkout, 'packages/dfs/src/keyspace/versions'));
+  const lacksVerifier = !hasVerifier(options.checkout);
   let { seed } = options;
-  do await run(generatePlan(seed++, { ...options, providers, lacksVersions, coverage: Coverage.read(pairsOf(options)) }), options);
+  do
+    await run(
+      generatePlan(seed++, { ...options, providers, lacksVersions, lacksVerifier, coverage: Coverage.read(pairsOf(options)) }),
+      options,
+    );
   while (hasTime(options));
-  const pairsAmong = (count: number): number => (count * (count - 1)) / 2;
-  const possible = pairsAmong(OPERATIONS.length) - pairsAmong(OPERATIONS.filter(({ breaksDevice }) => breaksDevice).length);
+  const possible = OPERATIONS.flatMap((a, i) => OPERATIONS.slice(0, i).filter((b) => conflictAmong([a, b]) === undefined)).length;
   console.log(`${results.length} seeds in ${elapsed()}, of which ${failedCount()} failed`);
   const calls = totalOf(results.map((result) => result.calls));
   console.log(`In total, ${shareText(calls)}`);
   hasCheckedLittle = !signal.aborted && !hasEnoughSuccess(calls);
-  if (hasCheckedLittle) console.log(`FAILED: with less than ${100 * SUCCESS_SHARE_MIN} %, the run has checked little. --keep shows the errors.`);
+  if (hasCheckedLittle)
+    console.log(`FAILED: with less than ${100 * SUCCESS_SHARE_MIN} %, the run has checked little. --keep shows the errors.`);
   console.log(
     `Of ${possible} pairs of operations, ${covered.pairCount} overlapped; ${Coverage.read(pairsOf(options)).pairCount} in all runs`,
   );

@@ -8,7 +8,7 @@ import { z } from 'zod';
 
 import { WORKSPACE } from '../commands.js';
 import { operationNamed } from './operations/index.js';
-import type { Operation } from './operations/operation.js';
+import { conflictAmong, type Operation } from './operations/operation.js';
 import { PLAN, isSetting, type Configuration, type Plan, type PlannedStep } from './plan.js';
 
 export const USAGE = `usage: npm run thrash -- [--seed N] [--minutes M] [--with NAME,...] [--checkout DIR] [--dir DIR] [--keep]
@@ -52,7 +52,10 @@ export function parseOptions(args: readonly string[]): Options | undefined {
     replay: text,
     shorten: text,
   };
-  const { values } = parseArgs({ args: [...args], options: { ...options, keep: { type: 'boolean' }, help: { type: 'boolean', short: 'h' } } });
+  const { values } = parseArgs({
+    args: [...args],
+    options: { ...options, keep: { type: 'boolean' }, help: { type: 'boolean', short: 'h' } },
+  });
   if (values.help) return undefined;
   for (const [name, value] of Object.entries(values)) if (value === '') throw new Error(`--${name} is empty: give it a value`);
   const planPath = values.replay ?? values.shorten;
@@ -65,15 +68,25 @@ export function parseOptions(args: readonly string[]): Options | undefined {
   if (!/^\d+(\.\d+)?$/.test(minutes)) throw new Error(`--minutes must be a number, not "${minutes}"`);
   const words = values.with?.flatMap((list) => list.split(',')) ?? [];
   const [settings, required] = [words.filter(isSetting), words.filter((word) => !isSetting(word)).map(operationNamed)];
-  if (required.filter(({ breaksDevice }) => breaksDevice).length > 1)
-    throw new Error('--with may name only one operation that breaks a device');
+  const conflict = conflictAmong(required);
+  if (conflict !== undefined) throw new Error(`change --with: ${conflict}`);
   const checkout = pathOf(values.checkout ?? WORKSPACE);
   if (!existsSync(join(checkout, 'dist/index.mjs'))) throw new Error(`${checkout} is not a built checkout: run "npm run build" there`);
   const [dir, plan] = [
     pathOf(values.dir ?? join(WORKSPACE, 'build/thrash')),
     planPath === undefined ? undefined : readPlan(pathOf(planPath)),
   ];
-  return { seed: Number(seed), minutes: Number(minutes), required, settings, checkout, dir, keepsAll: values.keep === true, plan, shortens: values.shorten !== undefined };
+  return {
+    seed: Number(seed),
+    minutes: Number(minutes),
+    required,
+    settings,
+    checkout,
+    dir,
+    keepsAll: values.keep === true,
+    plan,
+    shortens: values.shorten !== undefined,
+  };
 }
 
 /** npm has changed the working directory. */
@@ -88,8 +101,8 @@ function checkRound(steps: readonly PlannedStep[], configuration: Configuration)
     if (applies?.(configuration) === false) throw new Error(`${operation} needs another configuration`);
     if (variant !== 'plain' && !refused) throw new Error(`${operation} cannot be ${variant}, only plain`);
   }
-  if (steps.filter(({ operation, variant }) => variant !== 'refused' && operationNamed(operation).breaksDevice).length > 1)
-    throw new Error('a round may have only one step that breaks a device');
+  const conflict = conflictAmong(steps.filter(({ variant }) => variant !== 'refused').map(({ operation }) => operationNamed(operation)));
+  if (conflict !== undefined) throw new Error(conflict);
 }
 
 function readPlan(path: string): Plan {

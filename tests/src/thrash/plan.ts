@@ -24,6 +24,12 @@ const CONFIGURATION = z.strictObject({
   hasQuotas: z.boolean(),
   /** `home` keeps the versions that S3 replaces. */
   hasVersions: z.boolean().default(false),
+  /** A lifecycle rule of `home` removes some files within seconds. */
+  hasLifecycle: z.boolean().default(false),
+  /** The files of `home` have several times as many chunks. */
+  hasSmallChunks: z.boolean().default(false),
+  /** A second user has the pool `annex`, with containers of mixed redundancy. */
+  hasSecondPool: z.boolean().default(false),
   /** An earlier release has created the pool. */
   isPoolOld: z.boolean(),
   /** The servers begin on the previous release, and each round upgrades one. */

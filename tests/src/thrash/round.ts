@@ -1,6 +1,8 @@
 import { checkData, checkService, tidy } from './checks/data.js';
+import { checkExpiry } from './checks/expiry.js';
 import { Recovery } from './checks/recovery.js';
 import { checkRefused } from './checks/refusal.js';
+import { verifyPools } from './checks/verifier.js';
 import { checkVersions } from './checks/versions.js';
 import type { Coverage } from './coverage.js';
 import { operationNamed } from './operations/index.js';
@@ -18,7 +20,7 @@ const RETRY_MS_MAX = 4000;
  * 1. The commands that must be refused run alone.
  * 2. The other steps overlap, and users keep working until the last has ended.
  * 3. The administrator restores health. From then on, nothing excuses an error.
- * 4. All data is compared with the model.
+ * 4. All data is compared with the model, and the verifier compares its copies.
  */
 export async function runRound(world: World, planned: readonly PlannedStep[], coverage: Coverage): Promise<void> {
   const ending = new AbortController();
@@ -50,14 +52,16 @@ export async function runRound(world: World, planned: readonly PlannedStep[], co
   await new Recovery(world, ending.signal).run(() => isQuiet);
   // This reports what the mounts have had to discard, perhaps long ago.
   for (const mount of world.mounts) await mount.call('sync', ['.']).catch((error: unknown) => world.log(`${mount.name}: ${String(error)}`));
-  world.conditions.healed();
+  world.healed();
   world.log('the system is healthy');
   for (const slot of world.servers.disks.slots.flat()) slot.accept();
   for (const { afterwards, planned: step } of steps) if (afterwards) await world.attempt(`after ${step.operation}`, afterwards);
   await tidy(world);
+  await world.attempt('s3', () => checkExpiry(world));
   await world.attempt('s3', () => checkVersions(world));
   await checkData(world);
   await world.raw.check();
+  await verifyPools(world);
   await checkService(world);
 }
 

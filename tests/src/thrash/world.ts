@@ -1,35 +1,41 @@
 import { appendFileSync, readFileSync } from 'node:fs';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
 import { pause } from '@daos/common';
 import { assert, errorMessage } from '@daos/gurt';
 
-import type { Tree } from '../simulation/workloads/history/ledger.js';
+import { ABSENT, type Tree } from '../simulation/workloads/history/ledger.js';
 import type { Access, Place } from './access/access.js';
 import { CommandAccess } from './access/command_access.js';
 import { MountAccess } from './access/mount_access.js';
 import { ProgramAccess } from './access/program_access.js';
 import { RawAccess } from './access/raw_access.js';
 import { S3Access } from './access/s3_access.js';
+import { TenantAccess } from './access/tenant_access.js';
 import { Calls } from './model/calls.js';
-import { Conditions, NO_SPACE } from './model/conditions.js';
+import { Conditions, NO_SPACE, ROLLBACK } from './model/conditions.js';
 import { Contents } from './model/contents.js';
 import { Discards } from './model/discards.js';
-import { FILES, LOCK_FILE, bytesOf, treeOf, treeWith } from './model/files.js';
+import { Expiry } from './model/expiry.js';
+import { Failures } from './model/failures.js';
+import { FILES, HOME_DIRECTORIES, HOME_FILES, LOCK_FILE, bytesOf, treeOf, treeWith, treeWithAll } from './model/files.js';
 import type { Snapshot } from './model/snapshots.js';
 import { Versions } from './model/versions.js';
 import { Violation } from './model/violation.js';
 import type { Configuration } from './plan.js';
 import { Cluster } from './system/cluster.js';
 import { DiskHost } from './system/disk_host.js';
-import { Interrupted } from './system/programs.js';
+import { Interrupted, hasVerifier } from './system/programs.js';
+import { tenantFilesOf } from './system/second_pool.js';
 import { Servers, type Device } from './system/servers.js';
 
 /** A target with less is full: it reserves 40 MiB for aggregation, and some for mounts. */
 const FREE_BYTES_MIN = 56n << 20n;
 const POLL_MS = 1000;
+/** The gateway says so at each pass over a copy of `home`. */
+const SUSPENDED_RULES = /^s3\.out: .*lifecycle rules of bucket (?!home)\w+ are not in force/;
 
 /** The system of one seed, its users, and the model beside them. */
 export class World {
@@ -40,14 +46,20 @@ export class World {
   readonly library: ProgramAccess;
   readonly s3: S3Access;
   readonly fileCommands: CommandAccess;
+  readonly tenant: TenantAccess;
   readonly raw = new RawAccess(this);
   readonly conditions = new Conditions(this.nowMs);
+  readonly failures: Failures;
+  /** The functions that end conditions which last until the verifier has run. */
+  readonly untilVerified: (() => void)[] = [];
+  readonly hasVerifier: boolean;
+  readonly expiry = new Expiry(() => this.contents, this.nowMs);
   readonly versions = new Versions(this.nowMs);
   readonly violations: Violation[] = [];
   readonly calls = new Calls();
   /** Aborted when only the users of the round are left, and between rounds. */
   ending = AbortSignal.abort();
-  contents = new Contents(new Map(FILES.flatMap((file, i) => [...treeWith(file, i + 1)])), this.nowMs);
+  contents: Contents;
   /** The oldest first. */
   snapshots: Snapshot[] = [];
   /** The snapshot that the container `standby` equals. */
@@ -73,15 +85,25 @@ export class World {
     const { programs } = (this.servers = new Servers(dir, checkout, configuration));
     const mount = (name: string, buffers: boolean): MountAccess => new MountAccess(name, programs, join(dir, name), buffers);
     this.mounts = [mount('mount', false), mount('asyncMount', true)];
-    this.library = new ProgramAccess('library', programs, ['library', checkout]);
-    this.s3 = new S3Access(programs, this.versions, configuration.hasDisks ? this.host.service : undefined);
+    this.library = new ProgramAccess('library', programs, ['library', checkout, 'tank']);
+    this.s3 = new S3Access(programs, this.versions, configuration.hasLifecycle, configuration.hasDisks ? this.host.service : undefined);
     this.fileCommands = new CommandAccess(programs);
+    this.tenant = new TenantAccess(programs, checkout);
+    this.failures = new Failures(this.conditions, configuration);
+    this.hasVerifier = hasVerifier(checkout);
+    const absent = treeWithAll([...HOME_FILES, ...tenantFilesOf(configuration)], ABSENT);
+    this.contents = new Contents(new Map([...absent, ...FILES.flatMap((file, i) => [...treeWith(file, i + 1)])]), this.nowMs);
     this.needsUpgrade = configuration.isPoolOld;
   }
 
   /** The interfaces that a running process serves. */
   get clients(): Access[] {
     return [...this.mounts, this.library, this.s3];
+  }
+
+  /** Those, and the program of the second user. */
+  get processes(): Access[] {
+    return this.configuration.hasSecondPool ? [...this.clients, this.tenant] : this.clients;
   }
 
   get host(): DiskHost {
@@ -109,15 +131,27 @@ export class World {
     await servers.deployment.start(hasOwnFileSystems);
     await this.connect();
     await this.resetQuotas();
-    await Promise.all(this.clients.map(async (client) => client.start?.()));
+    await Promise.all(this.processes.map(async (client) => client.start?.()));
     const create = (path: string, data: Uint8Array): Promise<boolean> =>
       library.write({ path, data, offset: 0, mode: 'truncate', syncs: false });
-    for (const [i, file] of FILES.entries()) {
-      await library.call('mkdir', [dirname(file.path)]);
-      await create(file.path, bytesOf(file, i + 1));
-    }
+    for (const directory of HOME_DIRECTORIES) await library.call('mkdir', [directory]);
+    for (const [i, file] of FILES.entries()) await create(file.path, bytesOf(file, i + 1));
     await create(LOCK_FILE, new Uint8Array(0));
     if (this.configuration.hasVersions) await this.s3.bucket('home').setStatus('Enabled');
+    if (!this.configuration.hasLifecycle) return;
+    this.conditions.begin(SUSPENDED_RULES, { outlastsHealing: true });
+    await this.s3.setLifecycleRule();
+  }
+
+  /** From now on, no fault of the round explains an error. */
+  healed(): void {
+    this.conditions.healed();
+    this.failures.healed();
+    for (const { name } of this.mounts) this.discards.healed(name);
+  }
+
+  wasRolledBackSince(startMs: number): boolean {
+    return this.conditions.hasOverlapped(ROLLBACK, startMs);
   }
 
   /** Connects `pool`, unless it is connected. */
@@ -146,7 +180,7 @@ export class World {
     return ++this.stamp;
   }
 
-  async readTree(access: Access, place?: Place, files = FILES): Promise<Tree> {
+  async readTree(access: Access, place?: Place, files = HOME_FILES): Promise<Tree> {
     const found = await access.read(
       files.map(({ path }) => path),
       place,
@@ -186,7 +220,13 @@ export class World {
       this.calls.failed++;
       const text = `${who}: ${String(error)}`;
       if (error instanceof Violation) this.report(error);
-      else if (error instanceof Interrupted || (await this.isExplained(text, startMs)) || this.discards.explain(text)) this.log(text);
+      else if (
+        error instanceof Interrupted ||
+        (await this.isExplained(text, startMs)) ||
+        this.discards.explain(text) ||
+        this.discards.explainRecent(text)
+      )
+        this.log(text);
       else this.report(new Violation('unexplained error', text));
       return false;
     }

@@ -42,14 +42,14 @@ it('a condition explains its own errors until the system has healed, and never a
   conditions.begin(/EBUSY/);
   expect(['EBUSY', 'EIO'].map((error) => conditions.explain(error, 20, 30))).toEqual([true, false]);
   conditions.begin(SERVER_FAULT);
-  expect([conditions.explain('AssertionError', 20, 30), conditions.explain('EIO', 1, 9)]).toEqual([false, false]);
-  expect(['EIO', 'EINVAL', 'ENOENT'].map((code) => conditions.explain(`mount replace hot/1: ${code}`, 20, 30))).toEqual([
+  expect([conditions.explain('AssertionError', 20, 30), conditions.explain('ETIMEDOUT', 1, 9)]).toEqual([false, false]);
+  expect(['ETIMEDOUT', 'EINVAL', 'ENOENT'].map((code) => conditions.explain(`mount replace hot/1: ${code}`, 20, 30))).toEqual([
     true,
     false,
     false,
   ]);
   conditions.healed();
-  expect([conditions.explain('EIO', 5, 30), conditions.explain('EIO', 20, 30)]).toEqual([true, false]);
+  expect([conditions.explain('ETIMEDOUT', 5, 30), conditions.explain('ETIMEDOUT', 20, 30)]).toEqual([true, false]);
 });
 
 it('only a dead file system explains a crash, and only SIGBUS', () => {

@@ -4,7 +4,7 @@ import { dirname, join } from 'node:path';
 
 import type { Write } from './access.js';
 
-export type FileSystem = Pick<typeof promises, 'open' | 'readFile' | 'rename' | 'rm' | 'mkdir' | 'readdir' | 'unlink'>;
+export type FileSystem = Pick<typeof promises, 'open' | 'readFile' | 'rename' | 'rm' | 'mkdir' | 'readdir' | 'unlink' | 'link' | 'stat'>;
 
 /** What a program does with files, below a mount point or through the library. */
 export class FileCalls {
@@ -38,6 +38,25 @@ export class FileCalls {
   async remove(path: string, syncs: boolean): Promise<void> {
     await unlessAbsent(this.fs.unlink(join(this.root, path)));
     if (syncs) await this.sync(dirname(path));
+  }
+
+  /** Durably. */
+  async rename(from: string, to: string, { mayBeAbsent = false } = {}): Promise<void> {
+    const renaming = this.fs.rename(join(this.root, from), join(this.root, to));
+    await (mayBeAbsent ? unlessAbsent(renaming) : renaming);
+    await this.sync(dirname(to));
+  }
+
+  async link(existing: string, path: string): Promise<void> {
+    await this.fs.link(join(this.root, existing), join(this.root, path));
+  }
+
+  async countLinks(path: string): Promise<number> {
+    return (await unlessAbsent(this.fs.stat(join(this.root, path))))?.nlink ?? 0;
+  }
+
+  async removeTrees(directories: readonly string[]): Promise<void> {
+    for (const directory of directories) await this.fs.rm(join(this.root, directory), { recursive: true, force: true });
   }
 
   async sync(directory: string): Promise<void> {

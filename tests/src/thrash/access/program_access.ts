@@ -18,7 +18,9 @@ export class ProgramAccess implements Access {
   constructor(
     readonly name: string,
     protected readonly programs: Programs,
-    private readonly args: readonly ['mount' | 'library', string],
+    private readonly args: readonly ['mount', string] | readonly ['library', string, string],
+    /** The words that run it as another user. */
+    private readonly login: readonly string[] = [],
   ) {}
 
   get process(): ChildProcess | undefined {
@@ -27,7 +29,7 @@ export class ProgramAccess implements Access {
 
   async start(): Promise<void> {
     if (isRunning(this.user)) return;
-    [this.user] = await this.programs.serve(this.name, [process.execPath, PROGRAM, ...this.args], true);
+    [this.user] = await this.programs.serve(this.name, [...this.login, process.execPath, PROGRAM, ...this.args], true);
     this.user.on('message', (reply: Reply) => this.waiting.get(reply.id)?.(reply));
     this.user.once('exit', (code, signal) => this.waiting.forEach((end, id) => end({ id, error: `it ended with ${code ?? signal}` })));
   }

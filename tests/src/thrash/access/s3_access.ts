@@ -5,13 +5,17 @@ import type { Credentials } from '@daos/s3/testing';
 import type { LocalService } from '../../local/local_service.js';
 import { TestGateway, type RawOptions, type RawResponse } from '../../s3.js';
 import { VersionedBucket } from '../../s3_versions.js';
+import { DAY_MS } from '../model/expiry.js';
+import { EXPIRING_PREFIX } from '../model/files.js';
 import type { Versions } from '../model/versions.js';
 import { isRunning, type Programs } from '../system/programs.js';
 import type { Access, Place, Write } from './access.js';
+import { Uploads } from './s3_uploads.js';
 
 export class S3Access implements Access {
   readonly name = 's3';
   readonly modes = ['replace'] as const;
+  readonly uploads = new Uploads(async (line, options) => checked(await this.request(line, options)));
   private key: Credentials | undefined;
   private gateway: TestGateway | undefined;
 
@@ -19,6 +23,7 @@ export class S3Access implements Access {
   constructor(
     private readonly programs: Programs,
     private readonly versions: Versions,
+    private readonly hasLifecycle: boolean,
     private readonly service?: LocalService,
   ) {}
 
@@ -36,8 +41,18 @@ export class S3Access implements Access {
       const [id = '', secret = ''] = String(await this.programs.run('daos s3 create-key tank')).match(/(?<==)\w+/g) ?? [];
       this.key = { id, secret };
     }
-    const [child, ready] = await this.programs.serve(this.name, ['daos_s3', '--pool', 'tank', '--listen', '127.0.0.1:0']);
+    const day = this.hasLifecycle ? [`--lifecycle-day=${DAY_MS / 1000}`] : [];
+    const [child, ready] = await this.programs.serve(this.name, ['daos_s3', '--pool', 'tank', '--listen', '127.0.0.1:0', ...day]);
     this.gateway = new TestGateway(child, /http:\S+\d/.exec(ready)?.[0] ?? ready, '', this.key);
+  }
+
+  async setLifecycleRule(): Promise<void> {
+    const rule = [
+      `<ID>expiring</ID><Status>Enabled</Status><Filter><Prefix>${EXPIRING_PREFIX}</Prefix></Filter>`,
+      '<Expiration><Days>1</Days></Expiration>',
+      '<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>',
+    ];
+    await this.send('PUT /home?lifecycle', Buffer.from(`<LifecycleConfiguration><Rule>${rule.join('')}</Rule></LifecycleConfiguration>`));
   }
 
   bucket(container: string): VersionedBucket {
@@ -75,7 +90,11 @@ export class S3Access implements Access {
     const id = response.headers['x-amz-version-id'];
     const isOfData = response.status === 200 && typeof id === 'string';
     if (isOfData) this.versions.saw(line.replace(/^\w+ \/\w+\//, ''), id, body ?? response.body);
-    if (response.status < 300) return response.body;
-    throw new Error(`status ${response.status} ${response.code}: ${/<Message>(.*?)<\//s.exec(String(response.body))?.[1]}`);
+    return checked(response).body;
   }
+}
+
+function checked(response: RawResponse): RawResponse {
+  if (response.status < 300) return response;
+  throw new Error(`status ${response.status} ${response.code}: ${/<Message>(.*?)<\//s.exec(String(response.body))?.[1]}`);
 }

@@ -9,6 +9,7 @@ import { takeSnapshot } from '../operations/owner/snapshot.js';
 import { FileActions } from '../operations/users/file_actions.js';
 import { holdLock } from '../operations/users/lock.js';
 import type { World } from '../world.js';
+import { checkIsolation, readSecondPool } from './second_pool.js';
 import { checkAllReported } from './status.js';
 
 const SNAPSHOTS_MAX = 4;
@@ -23,18 +24,20 @@ export async function checkData(world: World): Promise<void> {
     await world.attempt(name, async () => expectSame(name, await world.readTree(mounts[i % 3] ?? library, { snapshot: name }), first));
   if (standby)
     await world.attempt('s3', async () => expectSame('the standby', await world.readTree(s3, { container: 'standby' }), standby.files));
+  const others = await readSecondPool(world);
   try {
     world.contents.verify();
   } catch (error) {
     world.report(new Violation('wrong data', errorMessage(error)));
   }
-  world.contents = new Contents(files, world.nowMs);
+  world.contents = new Contents(new Map([...files, ...others]), world.nowMs);
 }
 
 /** What health calls healthy serves every client, and has equal replicas. */
 export async function checkService(world: World): Promise<void> {
   for (const client of world.clients) for (const file of HOT_FILES.slice(1, 2)) await new FileActions(world, client, file).write('replace');
   for (const mount of world.mounts) await world.attempt(`${mount.name} lock`, () => holdLock(world, mount, 0));
+  if (world.configuration.hasSecondPool) await world.attempt('tenant', () => checkIsolation(world));
   await world.attempt('status', () =>
     world.configuration.hasDisks ? checkAllReported(world) : world.run(`daos_local status --dir ${world.servers.folder.dir}`),
   );

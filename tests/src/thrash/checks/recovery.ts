@@ -3,7 +3,9 @@ import { errorMessage } from '@daos/gurt';
 import { AGENT_FAULT } from '../model/conditions.js';
 import { Violation } from '../model/violation.js';
 import { returnToService } from '../system/repair.js';
+import { PLAIN, SECOND_POOL } from '../system/second_pool.js';
 import type { World } from '../world.js';
+import { restorePlain } from './second_pool.js';
 import { STATUS_PAUSE_MS, statusText } from './status.js';
 
 const RECOVERY_MS_MAX = 180_000;
@@ -45,7 +47,7 @@ export class Recovery {
   /** Takes the next step, and throws what is still wrong. */
   private async advance(): Promise<void> {
     const hadCommands = !this.commandsEnded.aborted;
-    const { servers, clients, conditions } = this.world;
+    const { servers, processes, conditions } = this.world;
     await servers.deployment.restartDead();
     if (this.world.configuration.hasDisks) await this.advanceDisks();
     const absent = await servers.absentRanks();
@@ -73,7 +75,21 @@ export class Recovery {
       if (hadCommands || !conditions.isActive(AGENT_FAULT)) throw new Error(report);
       return this.follow(cleanup, report);
     }
-    await Promise.all(clients.map(async (client) => client.start?.()));
+    if (this.world.configuration.hasSecondPool) await this.advanceSecondPool();
+    await Promise.all(processes.map(async (client) => client.start?.()));
+  }
+
+  /** Its ranks and devices are in service by now. */
+  private async advanceSecondPool(): Promise<void> {
+    const { health, disabledRanks, disabledTargets } = await this.world.servers.pool(SECOND_POOL);
+    const [first] = (health?.problems ?? []).filter(({ text }) => !text.startsWith('warning'));
+    const problem = `${SECOND_POOL}: ${first?.text}`;
+    if (disabledTargets > 0 && (!first || /list-devices|RANK/.test(first.command)))
+      return this.follow(`dmg pool reintegrate ${SECOND_POOL} --ranks=${[...(disabledRanks ?? [])]}`, problem);
+    if (!first) return;
+    if (!first.command.endsWith(`${PLAIN} status:healthy`)) return this.follow(first.command, problem);
+    await restorePlain(this.world, problem);
+    throw new Error(problem);
   }
 
   /** Disks get only the commands of `daos_local`. */

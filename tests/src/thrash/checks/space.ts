@@ -30,7 +30,8 @@ export async function checkSpaceReturns(world: World): Promise<void> {
   await world.eventually(EXPIRY_MS_MAX, expectEmpty).catch(() => freeStranded(world));
   await world.eventually(RECLAIM_MS_MAX, expectEmpty).catch(async (error: unknown) => {
     const leaks = await world.run('daos filesystem check tank home --flags=print,evict').catch(errorMessage);
-    throw new Violation('lost space', `${errorMessage(error)}: ${leaks}`);
+    const objects = await world.run('daos container list-objects tank home').catch(errorMessage);
+    throw new Violation('lost space', `${errorMessage(error)}: ${leaks}Objects: ${objects}`);
   });
 }
 

@@ -1,4 +1,6 @@
 const FAILED_SYNC = /^(\w+) \w+ (\S+): .*\bEIO\b.*, fsync$/;
+const FAILED_CHANGE = /^(\w+) .*\bEIO\b.*, (write|fsync|close)$/;
+const DISCARD = /a buffered change .* was discarded/g;
 const DISCARDED_WRITE = /a buffered change .* was discarded: .* write '\/(\S+)'/g;
 
 /**
@@ -7,6 +9,8 @@ const DISCARDED_WRITE = /a buffered change .* was discarded: .* write '\/(\S+)'/
  */
 export class Discards {
   private readonly reported = new Map<string, number>();
+  /** By mount: how many it had logged when the system last healed. */
+  private readonly settled = new Map<string, number>();
 
   constructor(private readonly logOf: (mount: string) => string | undefined) {}
 
@@ -19,5 +23,19 @@ export class Discards {
     if (reported >= logged) return false;
     this.reported.set(`${mount} ${path}`, reported + 1);
     return true;
+  }
+
+  /** Until the system has healed, a discard explains the failed changes of its mount: those that depend on it are discarded too. */
+  explainRecent(error: string): boolean {
+    const [, mount] = FAILED_CHANGE.exec(error) ?? [];
+    return mount !== undefined && this.countOf(mount) > (this.settled.get(mount) ?? 0);
+  }
+
+  healed(mount: string): void {
+    this.settled.set(mount, this.countOf(mount));
+  }
+
+  private countOf(mount: string): number {
+    return this.logOf(mount)?.match(DISCARD)?.length ?? 0;
   }
 }

@@ -27,7 +27,35 @@ export const FILES: readonly ModelFile[] = [
 ];
 /** Only S3 changes these, so all their versions are known. */
 export const VERSIONED_FILES: readonly ModelFile[] = [2000, 2000, 400_000].map((bytes, i) => ({ path: `kept/${i}/file`, bytes }));
+/** Of many chunks, and of two parts in an upload. */
+export const LARGE_FILE: ModelFile = { path: 'large/file', bytes: 6_400_000 };
+export const MOVED_DIRECTORY = 'site/current';
+/** They appear and vanish together, when their directory is renamed. */
+export const MOVED_FILES: readonly ModelFile[] = [
+  { path: `${MOVED_DIRECTORY}/index`, bytes: 2000 },
+  { path: `${MOVED_DIRECTORY}/below/file`, bytes: 100_000 },
+];
+/** At times they are hard links of one file. */
+export const LINKED_FILES: readonly [ModelFile, ModelFile] = [
+  { path: 'link0/file', bytes: 100_000 },
+  { path: 'link1/file', bytes: 100_000 },
+];
+export const EXPIRING_PREFIX = 'expiring/';
+/** A lifecycle rule removes them. */
+export const EXPIRING_FILES: readonly ModelFile[] = [2000, 2000, 100_000].map((bytes, i) => ({ path: `${EXPIRING_PREFIX}${i}`, bytes }));
+/** All that is compared in `home`, its snapshots and its copies. Only `FILES` exist from the start. */
+export const HOME_FILES: readonly ModelFile[] = [...FILES, LARGE_FILE, ...MOVED_FILES, ...LINKED_FILES, ...EXPIRING_FILES];
+/** The directories that exist from the start. */
+export const HOME_DIRECTORIES: readonly string[] = [
+  ...new Set(HOME_FILES.map(({ path }) => path.replace(/\/.*/, ''))),
+  ...['staged', 'retired'],
+];
 export const LOCK_FILE = 'lock';
+
+/** The files of a container of the second pool. */
+export function filesIn(container: string): ModelFile[] {
+  return SIZES.map((bytes, i) => ({ path: `${container}/${i}`, bytes }));
+}
 
 export function bytesOf({ bytes }: ModelFile, stamp: number): Buffer {
   const words = new Int32Array(bytes / WORD_BYTES);
@@ -37,6 +65,10 @@ export function bytesOf({ bytes }: ModelFile, stamp: number): Buffer {
 
 export function treeWith({ path }: ModelFile, stamp: number, halves = HALVES): Tree {
   return new Map(halves.map((half) => [`${path}#${half}`, uniform(stamp)]));
+}
+
+export function treeWithAll(files: readonly ModelFile[], stamp: number): Tree {
+  return new Map(files.flatMap((file) => [...treeWith(file, stamp)]));
 }
 
 /** The least and the greatest stamp of each half: they differ where a write is under way, or was interrupted. */

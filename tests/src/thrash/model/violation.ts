@@ -1,5 +1,6 @@
 export type Property =
   | 'wrong data'
+  | 'damage'
   | 'unexplained error'
   | 'refusal'
   | 'no recovery'

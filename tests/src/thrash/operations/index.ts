@@ -8,6 +8,7 @@ import { upgradeServer } from './administrator/upgrade_server.js';
 import { diskChanges } from './disks/changes.js';
 import { diskLosses } from './disks/losses.js';
 import { deviceFaults } from './faults/devices.js';
+import { flipBits } from './faults/flip_bits.js';
 import { diskFills, fullDisk } from './faults/full_disk.js';
 import { fullPool } from './faults/full_pool.js';
 import { hungGateway } from './faults/hung_gateway.js';
@@ -20,17 +21,24 @@ import { increment } from './owner/increment.js';
 import { rollback } from './owner/rollback.js';
 import { snapshot } from './owner/snapshot.js';
 import { dataSet } from './users/data_set.js';
+import { hardLinks } from './users/hard_links.js';
 import { interfaces } from './users/interfaces.js';
+import { largeFile } from './users/large_file.js';
+import { lifecycle } from './users/lifecycle.js';
 import { lock } from './users/lock.js';
+import { multipart } from './users/multipart.js';
 import { openFile } from './users/open_file.js';
 import { rawObjects } from './users/raw_objects.js';
+import { renameDirectory } from './users/rename_directory.js';
+import { tenant } from './users/tenant.js';
 import { versions } from './users/versions.js';
 
 export const OPERATIONS: readonly Operation[] = [
   ...[...interfaces, openFile, lock, dataSet, versions, rawObjects],
+  ...[largeFile, renameDirectory, hardLinks, multipart, lifecycle, tenant],
   ...[snapshot, rollback, increment, clone],
   ...[resize, ...[extend, drain, exclude, upgrade, upgradeServer, replaceDisk, restartRank].map(ofCluster)],
-  ...[...processFaults, killHost, ...[...deviceFaults, fullDisk].map(ofCluster), fullPool, tightQuota],
+  ...[...processFaults, killHost, ...[...deviceFaults, fullDisk].map(ofCluster), flipBits, fullPool, tightQuota],
   ...[...diskLosses, ...diskChanges, diskFills, hungGateway],
 ];
 

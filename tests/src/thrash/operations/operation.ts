@@ -11,6 +11,10 @@ export interface Operation {
   readonly role: Role;
   /** A round has at most one of these, which is what the pool tolerates. */
   readonly breaksDevice?: boolean;
+  /** It makes copies of data unavailable, at least for a time. */
+  readonly failsRank?: boolean;
+  /** It damages as many copies as `home` tolerates, so nothing else in its round may fail a rank. */
+  readonly usesUpRedundancy?: boolean;
   /** It needs each engine's metadata on a file system of its own. */
   readonly fillsDisk?: boolean;
   /** It replaces stored data, so a fault near it loses some. Plans have it more often. */
@@ -22,4 +26,11 @@ export interface Operation {
   readonly run: (world: World, step: Step) => Promise<unknown>;
   /** For a command: forms of it that must fail and change nothing. Such an operation is also interrupted. */
   readonly refused?: (world: World) => readonly string[];
+}
+
+/** Why these cannot be in one round, if so. */
+export function conflictAmong(operations: readonly Operation[]): string | undefined {
+  if (operations.filter(({ breaksDevice }) => breaksDevice).length > 1) return 'a round may have only one operation that breaks a device';
+  const [damaging, failing] = [operations.find((one) => one.usesUpRedundancy), operations.find((one) => one.failsRank)];
+  return damaging && failing && `${damaging.name} and ${failing.name} together exceed the redundancy`;
 }

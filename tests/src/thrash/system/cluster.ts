@@ -7,10 +7,12 @@ import { ENGINE_ENV, FAST_DETECTION } from '../../engine_env.js';
 import type { Daemon } from '../../local/local_service.js';
 import { PREVIOUS_RELEASE, oldCheckout } from '../../old_checkout.js';
 import { CRASH } from '../model/conditions.js';
+import { toleranceOf } from '../model/failures.js';
 import type { Configuration } from '../plan.js';
 import type { Deployment } from './deployment.js';
 import type { Disks } from './disks.js';
 import { programsOf, type Programs } from './programs.js';
+import { createSecondPool } from './second_pool.js';
 
 /** Its shards have no change log. */
 const EARLIER_RELEASE = '01ccceaa';
@@ -80,6 +82,7 @@ export class Cluster implements Deployment {
       await local.start();
     }
     await programs.run(`daos container create tank home --type=POSIX ${containerOptions(this.configuration)}`);
+    if (this.configuration.hasSecondPool) await createSecondPool(programs, this.configuration);
     // from now on, it restarts a killed agent
     void local.unexpectedExit();
   }
@@ -150,8 +153,11 @@ export class Cluster implements Deployment {
   }
 }
 
-function containerOptions({ redundancy, hasTwoParities, hasChecksums }: Configuration): string {
-  const failures = redundancy === 'none' ? 0 : hasTwoParities ? 2 : 1;
-  const properties = `--properties=rd_lvl:rank,rd_fac:${failures},cksum:${hasChecksums ? 'crc32' : 'off'}`;
+function containerOptions(configuration: Configuration): string {
+  const { redundancy, hasChecksums, hasSmallChunks } = configuration;
+  const failures = toleranceOf(configuration);
+  // With parity, a chunk is one stripe.
+  const chunks = hasSmallChunks ? `--chunk-size=${redundancy === 'parity' ? 256 : 64}KiB ` : '';
+  const properties = `${chunks}--properties=rd_lvl:rank,rd_fac:${failures},cksum:${hasChecksums ? 'crc32' : 'off'}`;
   return redundancy === 'none' ? properties : `${properties} --file-oclass=${redundancy === 'parity' ? `EC_2P${failures}GX` : 'RP_2GX'}`;
 }

@@ -1,4 +1,4 @@
-import { spawn, type ChildProcess } from 'node:child_process';
+import { execFileSync, spawn, type ChildProcess } from 'node:child_process';
 import { once } from 'node:events';
 import { appendFileSync, openSync, closeSync } from 'node:fs';
 import { join } from 'node:path';
@@ -17,6 +17,11 @@ export class Interrupted extends Error {
 
 export function programsOf(checkout: string): string {
   return join(checkout, 'node_modules/.bin');
+}
+
+/** Whether the checkout has `dmg pool scrub`. */
+export function hasVerifier(checkout: string): boolean {
+  return /^\s+scrub\b/m.test(execFileSync(join(programsOf(checkout), 'dmg'), ['pool', '--help'], { encoding: 'utf8' }));
 }
 
 /** Starts the client programs of the checkout under test, and ends those that are left. */

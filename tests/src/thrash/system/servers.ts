@@ -39,9 +39,9 @@ export class Servers {
       : new Cluster(this.folder.dir, checkout, this.disks, this.programs, configuration);
   }
 
-  async pool(): Promise<PoolInfo> {
+  async pool(label = 'tank'): Promise<PoolInfo> {
     using control = await this.connect();
-    return await poolQuery(control, 'tank', ['space', 'rebuild', 'disabled_engines'], { ...QUERY, health: true });
+    return await poolQuery(control, label, ['space', 'rebuild', 'disabled_engines'], { ...QUERY, health: true });
   }
 
   async absentRanks(): Promise<number[]> {

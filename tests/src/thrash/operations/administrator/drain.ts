@@ -9,11 +9,14 @@ function removal(verb: string, applies: (configuration: Configuration) => boolea
   return {
     name: verb,
     role: 'administrator',
+    failsRank: verb === 'exclude',
     applies,
-    async run({ conditions, configuration: { ranks, targets, hasSpareRank } }, step) {
+    async run({ conditions, failures, configuration: { ranks, targets, hasSpareRank } }, step) {
       const target = ranks === 1 || step.oneIn(2) ? ` --target-idx=${step.random.below(targets)}` : '';
-      conditions.begin(TOO_FEW_TARGETS);
-      await step.command(`dmg pool ${verb} tank --ranks=${step.random.below(ranks - Number(hasSpareRank))}${target}`);
+      const rank = step.random.below(ranks - Number(hasSpareRank));
+      conditions.begin(TOO_FEW_TARGETS, { includesDamage: true });
+      if (verb === 'exclude') failures.add(rank);
+      await step.command(`dmg pool ${verb} tank --ranks=${rank}${target}`);
       await step.linger();
     },
     refused: () => [`dmg pool ${verb} tank --ranks=99`, `dmg pool ${verb} tank --ranks=0 --target-idx=0,99`],

@@ -10,6 +10,7 @@ export function diskOperation(name: string, role: Role, work: (world: World, ste
     const { host } = world;
     const bay = step.pick(host.bays);
     world.conditions.begin(SERVER_FAULT);
+    world.failures.addDevice(bay.path);
     world.log(`${name}: ${bay.path}, of ${host.bays.length} disks`);
     host.isAttended = true;
     try {
@@ -29,6 +30,7 @@ export async function shutDown(world: World, step: Step): Promise<void> {
   const how = step.pick(['stop', 'kill'] as const);
   world.log(`${how} daos_local`);
   world.conditions.begin(AGENT_FAULT);
+  world.failures.addAll();
   await world.host.service[how]();
 }
 

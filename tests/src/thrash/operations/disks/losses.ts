@@ -35,9 +35,11 @@ async function serveWithout(world: World, step: Step, bay: Bay): Promise<void> {
 }
 
 /** When one of two disks fails, `daos_local` exits with its agent. */
-function expectFailingDisk({ conditions, host }: World): void {
+function expectFailingDisk({ conditions, failures, host }: World): void {
   conditions.begin(UNREADABLE_MAPPING);
-  if (host.isMirror) conditions.begin(AGENT_FAULT);
+  if (!host.isMirror) return;
+  conditions.begin(AGENT_FAULT);
+  failures.addAll();
 }
 
 function mountAgain(world: World, { path, drive }: Bay): void {

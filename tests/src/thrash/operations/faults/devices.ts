@@ -11,6 +11,7 @@ function deviceFault(name: string, strike: (world: World, slot: Slot, rank: numb
   async function run(world: World, step: Step): Promise<void> {
     const device = step.pick(world.devices);
     world.conditions.begin(SERVER_FAULT);
+    world.failures.addDevice(device.rank);
     world.log(`${name}: ${device.path}, device ${device.uuid} of rank ${device.rank}`);
     await strike(world, slotOf(world, device), device.rank, step);
   }

@@ -15,6 +15,7 @@ async function whileFull(world: World, directory: string, work: (fill: () => voi
   // ext4 keeps the blocks that a failed call has allocated
   const fill = (): void => void spawnSync('fallocate', ['--length=1T', ballast]);
   for (const errors of [SERVER_FAULT, NO_SPACE]) world.conditions.begin(errors);
+  world.failures.add(directory);
   world.log(`filling ${ballast}`);
   fill();
   await work(fill);
@@ -25,6 +26,7 @@ async function whileFull(world: World, directory: string, work: (fill: () => voi
 export const fullDisk: Operation = {
   name: 'fullDisk',
   role: 'fault',
+  failsRank: true,
   fillsDisk: true,
   run: (world, step) => whileFull(world, step.pick(world.servers.disks.mounted), () => step.linger()),
 };

@@ -16,7 +16,12 @@ function daemons({ servers }: World): Victim[] {
 
 /** The failure of a client explains only its own errors. */
 function clients(world: World): Victim[] {
-  return world.clients.map(({ name, process }) => ({ name, pid: process?.pid, explains: new RegExp(`\\b${name}\\b`) }));
+  return world.processes.map(({ name, process }) => ({ name, pid: process?.pid, explains: new RegExp(`\\b${name}\\b`) }));
+}
+
+function countFailure({ failures, configuration }: World, { name, pid }: Victim): void {
+  if (name.startsWith('daos_server') && !configuration.hasServerPerRank) failures.addAll();
+  else if (/^daos_(server|engine)/.test(name)) failures.add(`process ${pid}`);
 }
 
 /** What does not restart by itself is restarted when the round ends. */
@@ -27,12 +32,13 @@ function fault(name: string, signal: 'SIGKILL' | 'SIGSTOP', victimsOf: (world: W
     const victim = step.pick(victims);
     if (victim.pid === undefined) return;
     world.conditions.begin(victim.explains);
+    countFailure(world, victim);
     world.log(`${signal} for ${victim.name}, process ${victim.pid}`);
     sendSignal(victim.pid, signal);
     await step.linger();
     if (signal === 'SIGSTOP') sendSignal(victim.pid, 'SIGCONT');
   }
-  return { name, role: 'fault', run };
+  return { name, role: 'fault', failsRank: victimsOf === daemons, run };
 }
 
 export const processFaults: readonly Operation[] = [

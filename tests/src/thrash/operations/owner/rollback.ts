@@ -1,8 +1,6 @@
 import { Interrupted } from '../../system/programs.js';
+import { ROLLBACK } from '../../model/conditions.js';
 import type { Operation } from '../operation.js';
-
-/** What the manual says that running clients get. A file that is being created vanishes. */
-const SIDE_EFFECTS = /BUSY|STALE|error -116|EIO|ENOENT|NO_HDL|evicted|status 503|read-only|rolled back|no such file/i;
 
 export const rollback: Operation = {
   name: 'rollback',
@@ -11,7 +9,8 @@ export const rollback: Operation = {
   async run(world, step) {
     const { name, startMs, files } = step.pick(world.snapshots);
     world.versions.rollingBack(startMs);
-    const endEffects = world.conditions.begin(SIDE_EFFECTS);
+    if (world.configuration.hasLifecycle) world.expiry.rollingBack();
+    const endEffects = world.conditions.begin(ROLLBACK);
     const end = world.contents.begin(`the rollback to ${name}`, files);
     try {
       await step.command(`daos container rollback tank home --snap ${name} --force`);

@@ -1,4 +1,4 @@
-import type { Snapshot } from '../../model/snapshots.js';
+import { expectWholeDirectory, type Snapshot } from '../../model/snapshots.js';
 import type { World } from '../../world.js';
 import type { Operation } from '../operation.js';
 
@@ -11,6 +11,7 @@ export async function takeSnapshot(world: World, create: (name: string) => Promi
     throw new Error(`the library cannot read ${name}: ${String(cause)}`, { cause });
   });
   world.contents.observe({ what: `snapshot ${name}`, files, startMs, endMs });
+  expectWholeDirectory(name, files);
   const taken = { name, startMs, files };
   world.snapshots.push(taken);
   return taken;

@@ -18,20 +18,22 @@ export class FileActions {
     await this.attempt('read', async () => this.saw(await this.world.readTree(this.access, undefined, [this.file]), startMs));
   }
 
-  async write(mode: Write['mode'], half?: Half): Promise<void> {
+  /** Returns whether it has succeeded, as `remove` and `change` do. */
+  async write(mode: Write['mode'], half?: Half, stamp = this.world.nextStamp()): Promise<boolean> {
     const { world, access, file, syncs } = this;
-    const [stamp, startMs, offset] = [world.nextStamp(), world.nowMs(), ((half ?? 0) * file.bytes) / 2];
+    const [startMs, offset] = [world.nowMs(), ((half ?? 0) * file.bytes) / 2];
     const data = bytesOf(file, stamp).subarray(offset, half === 0 ? file.bytes / 2 : undefined);
-    await this.change(mode, treeWith(file, stamp, half === undefined ? HALVES : [half]), async () => {
+    const hasSucceeded = await this.change(mode, treeWith(file, stamp, half === undefined ? HALVES : [half]), async () => {
       if (await access.write({ path: file.path, data, offset, mode, syncs })) return true;
       this.saw(treeWith(file, ABSENT), startMs);
       return false;
     });
     if (mode !== 'replace') this.wroteInPlace(stamp, startMs);
+    return hasSucceeded;
   }
 
-  async remove(): Promise<void> {
-    await this.change('remove', treeWith(this.file, ABSENT), async () => {
+  remove(): Promise<boolean> {
+    return this.change('remove', treeWith(this.file, ABSENT), async () => {
       await this.access.remove(this.file.path, this.syncs);
       return true;
     });
@@ -53,7 +55,7 @@ export class FileActions {
   }
 
   /** `call` returns whether it has changed the file. */
-  private async change(what: Write['mode'] | 'remove', files: Tree, call: () => Promise<boolean>): Promise<void> {
+  async change(what: Write['mode'] | 'remove' | 'rename', files: Tree, call: () => Promise<boolean>): Promise<boolean> {
     const { world, access, file } = this;
     const startMs = world.nowMs();
     // Other clients may have the old file open.
@@ -63,11 +65,12 @@ export class FileActions {
         : world.conditions.begin(new RegExp(`${file.path}.*(ESTALE|stale file|error -116)`, 'is'));
     const end = world.contents.begin(`${what} by ${access.name}`, files, { truncates: what === 'truncate' });
     let outcome: Outcome = 'failed';
-    await this.attempt(what, async () => {
+    const hasSucceeded = await this.attempt(what, async () => {
       outcome = (await call()) && (this.syncs || !access.buffers) ? 'stored' : 'buffered';
     });
     end(outcome);
     endUnlink?.();
     world.log(`${access.name} ${what} ${textOf(files)} since ${startMs.toFixed(0)}: ${outcome}`);
+    return hasSucceeded;
   }
 }

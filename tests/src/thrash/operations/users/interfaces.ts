@@ -1,8 +1,18 @@
 import type { Access } from '../../access/access.js';
-import { FILES, HOT_FILES } from '../../model/files.js';
+import { FILES, HOT_FILES, type ModelFile } from '../../model/files.js';
 import type { World } from '../../world.js';
 import type { Operation } from '../operation.js';
+import type { Step } from '../step.js';
 import { FileActions } from './file_actions.js';
+
+/** Reads, writes or removes one file. */
+export async function useFile(world: World, step: Step, access: Access, fileFor: (isRead: boolean) => ModelFile): Promise<void> {
+  const action = step.pick(['read', 'read', 'read', 'read', 'write', 'write', 'write', 'write', 'remove']);
+  const actions = new FileActions(world, access, fileFor(action === 'read'), step.oneIn(2));
+  const mode = step.pick(access.modes);
+  if (action === 'write') await actions.write(mode, mode === 'overwrite' ? step.pick([undefined, 0, 1]) : undefined);
+  else await (action === 'read' ? actions.read() : actions.remove());
+}
 
 /** Reads, writes and removes files through one interface. */
 function userOf(name: string, accessOf: (world: World) => Access, thinkMsMax = 500): Operation {
@@ -10,13 +20,7 @@ function userOf(name: string, accessOf: (world: World) => Access, thinkMsMax = 5
     name,
     role: 'user',
     async run(world, step) {
-      const access = accessOf(world);
-      const action = step.pick(['read', 'read', 'read', 'read', 'write', 'write', 'write', 'write', 'remove']);
-      const file = step.pick(step.oneIn(action === 'read' ? 2 : 10) ? FILES : HOT_FILES);
-      const actions = new FileActions(world, access, file, step.oneIn(2));
-      const mode = step.pick(access.modes);
-      if (action === 'write') await actions.write(mode, mode === 'overwrite' ? step.pick([undefined, 0, 1]) : undefined);
-      else await (action === 'read' ? actions.read() : actions.remove());
+      await useFile(world, step, accessOf(world), (isRead) => step.pick(step.oneIn(isRead ? 2 : 10) ? FILES : HOT_FILES));
       await step.think(thinkMsMax);
     },
   };

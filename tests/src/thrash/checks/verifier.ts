@@ -1,0 +1,20 @@
+import { errorMessage } from '@daos/gurt';
+
+import { Violation } from '../model/violation.js';
+import { poolsOf } from '../system/second_pool.js';
+import type { World } from '../world.js';
+
+/** On a healthy system: the servers compare all replicas and parity, in all snapshots, and leave nothing damaged or unverified. */
+export async function verifyPools(world: World): Promise<void> {
+  const { configuration } = world;
+  if (!world.hasVerifier || world.needsUpgrade || (configuration.hasPreviousServers && world.cluster.hasPreviousServer)) return;
+  for (const pool of poolsOf(configuration)) {
+    await world.attempt('verifier', async () => {
+      const report = await world.run(`dmg pool scrub ${pool} --wait`).catch((error: unknown) => {
+        throw new Violation('damage', errorMessage(error));
+      });
+      world.log(report);
+    });
+  }
+  for (const end of world.untilVerified.splice(0)) end();
+}
