@@ -64,8 +64,9 @@ export class FileCalls {
     await handle.sync();
   }
 
+  /** Not recursive, which in Node.js reports most errors as ENOENT. */
   async mkdir(path: string): Promise<void> {
-    await this.fs.mkdir(join(this.root, path), { recursive: true });
+    await this.fs.mkdir(join(this.root, path));
   }
 
   async list(directory: string): Promise<string[]> {

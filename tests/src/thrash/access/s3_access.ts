@@ -1,4 +1,5 @@
 import type { ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 
 import type { Credentials } from '@daos/s3/testing';
 
@@ -23,7 +24,7 @@ export class S3Access implements Access {
   constructor(
     private readonly programs: Programs,
     private readonly versions: Versions,
-    private readonly hasLifecycle: boolean,
+    private hasShortDays: boolean,
     private readonly service?: LocalService,
   ) {}
 
@@ -41,7 +42,7 @@ export class S3Access implements Access {
       const [id = '', secret = ''] = String(await this.programs.run('daos s3 create-key tank')).match(/(?<==)\w+/g) ?? [];
       this.key = { id, secret };
     }
-    const day = this.hasLifecycle ? [`--lifecycle-day=${DAY_MS / 1000}`] : [];
+    const day = this.hasShortDays ? [`--lifecycle-day=${DAY_MS / 1000}`] : [];
     const [child, ready] = await this.programs.serve(this.name, ['daos_s3', '--pool', 'tank', '--listen', '127.0.0.1:0', ...day]);
     this.gateway = new TestGateway(child, /http:\S+\d/.exec(ready)?.[0] ?? ready, '', this.key);
   }
@@ -53,6 +54,15 @@ export class S3Access implements Access {
       '<AbortIncompleteMultipartUpload><DaysAfterInitiation>1</DaysAfterInitiation></AbortIncompleteMultipartUpload>',
     ];
     await this.send('PUT /home?lifecycle', Buffer.from(`<LifecycleConfiguration><Rule>${rule.join('')}</Rule></LifecycleConfiguration>`));
+  }
+
+  /** With short days it reads each bucket every second, and a target that is never idle may keep some deleted data. */
+  async restartWithRealDays(): Promise<void> {
+    if (!this.hasShortDays) return;
+    this.hasShortDays = false;
+    const { process: child } = this;
+    if (isRunning(child) && child.kill('SIGTERM')) await once(child, 'exit');
+    await this.start();
   }
 
   bucket(container: string): VersionedBucket {

@@ -17,6 +17,7 @@ const USED_BYTES_MAX = 16_384n;
 export async function checkSpaceReturns(world: World): Promise<void> {
   world.snapshots = [];
   world.standby = undefined;
+  await world.s3.restartWithRealDays();
   await tidy(world);
   await deleteAllVersions(world);
   await world.library.call('removeAll', []);

@@ -17,6 +17,7 @@ function actionsOf(world: World, access: ProgramAccess): FileActions {
 async function fill(access: ProgramAccess, directory: string, stamp: number): Promise<void> {
   for (const file of MOVED_FILES) {
     const path = file.path.replace(MOVED_DIRECTORY, directory);
+    // Each is one level below the one before.
     await access.call('mkdir', [dirname(path)]);
     await access.write({ path, data: bytesOf(file, stamp), offset: 0, mode: 'truncate', syncs: true });
   }
