@@ -1,6 +1,6 @@
 import { errorMessage } from '@daos/gurt';
 
-import { EXPIRING_FILES, EXPIRING_PREFIX } from '../model/files.js';
+import { EXPIRING_PREFIX } from '../model/files.js';
 import { Violation } from '../model/violation.js';
 import type { World } from '../world.js';
 
@@ -11,9 +11,8 @@ const EXPIRY_MS_MAX = 45_000;
 export async function checkExpiry(world: World): Promise<void> {
   const { uploads } = world.s3;
   const expectNone = async (): Promise<void> => {
-    const found = await world.library.read(EXPIRING_FILES.map(({ path }) => path));
     const left = [
-      ...EXPIRING_FILES.filter((_, i) => found[i]).map(({ path }) => path),
+      ...(await world.library.call('list', [EXPIRING_PREFIX])),
       ...(await uploads.list()).filter(({ key }) => key.startsWith(EXPIRING_PREFIX)).map(({ key }) => `an upload of ${key}`),
     ];
     if (left.length > 0) throw new Error(`the lifecycle rule has left ${left.join(', ')}`);
