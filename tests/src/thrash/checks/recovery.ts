@@ -116,6 +116,8 @@ export class Recovery {
   private async follow(command: string, problem: string): Promise<never> {
     const { world, lastRunMs } = this;
     if (!INFORMATIVE.test(command) && world.nowMs() > (lastRunMs.get(command) ?? -Infinity) + REPEAT_MS) {
+      // The advised repair would hide this from the verifier.
+      if (problem.includes('whose copies disagree')) world.report(new Violation('damage', problem));
       await world.run(command).catch((error: unknown) => this.failed(errorMessage(error), problem));
       lastRunMs.set(command, world.nowMs());
     }

@@ -14,6 +14,9 @@ export async function verifyPools(world: World): Promise<void> {
         throw new Violation('damage', errorMessage(error));
       });
       world.log(report);
+      // The errors of a device are the thrasher's doing, so the administrator keeps it.
+      const advice = (await world.servers.pool(pool)).health?.problems.find(({ command }) => command.includes('--clear-errors'));
+      if (advice) await world.run(advice.command);
     });
   }
   for (const end of world.untilVerified.splice(0)) end();
