@@ -47,6 +47,13 @@ describe('a value of which only the index record is left', () => {
     expect(joinHoldings(until5(merged(9, 0, 'abY')), standIn)).toBeUndefined();
   });
 
+  it('is not made of the zeros that stand for it, if one of them flips', () => {
+    const zeros = written(1, 0, '\0'.repeat(24));
+    const checksums = recxChecksums(ChecksumType.CRC32, 8, 1, zeros.recx!, zeros.data)!;
+    zeros.data[0] = 1;
+    expect(chooseBytes({ ...zeros, checksums, isDamaged: true }, []).missing).toHaveLength(3);
+  });
+
   it('is taken from its own epoch only if it is erasure-coded', () => {
     const held = [holding(written(1, 0, 'ab'), written(1, 2, 'cd'))];
     expect([1, 2].map((epoch) => search(written(epoch, 0, '????'), held, sameCellOffers))).toEqual(['abcd', undefined]);

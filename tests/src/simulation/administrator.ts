@@ -100,7 +100,8 @@ export class Administrator {
   /** Starts a scrub, or joins the running one. A fault or the previous release may refuse that. */
   async startScrub(): Promise<void> {
     await this.call(MgmtMethod.POOL_SCRUB, PoolScrubReq, { action: ScrubAction.START }, PoolScrubResp).catch((error: unknown) => {
-      if (!isDaosError(error)) throw error;
+      // The previous release has its own class of errors.
+      if (!(error instanceof Error) || error.name !== 'DaosError') throw error;
       this.cluster.log(`dmg: ${error.message}`);
     });
   }

@@ -79,9 +79,15 @@ describe('a pool with flipped bits in its data', () => {
     return bytes;
   }
 
+  /** Ranks are given out in the order in which the engines join. */
+  const engineOf = (rank: number) =>
+    RANKS.find((engine) =>
+      readFileSync(join(temp.work, 'system', 'log', `daos_engine.${engine}.log`), 'utf8').includes(`rank set to ${rank}`),
+    );
+
   /** Returns whether the rank's data file has the mark, and flips a bit behind it if asked to. */
   function touch(rank: number, mark: string, flips: boolean): boolean {
-    const fd = openSync(join(temp.work, 'system', 'storage', `engine${rank}`, 'data', pool.uuid, 'vos-0.data'), 'r+');
+    const fd = openSync(join(temp.work, 'system', 'storage', `engine${engineOf(rank)}`, 'data', pool.uuid, 'vos-0.data'), 'r+');
     const bytes = Buffer.allocUnsafe(HEAD_BYTES);
     const at = bytes.subarray(0, readSync(fd, bytes, 0, HEAD_BYTES, 0)).indexOf(mark);
     if (at >= 0 && flips) writeSync(fd, Buffer.of(bytes[at + 50]! ^ 4), 0, 1, at + 50);
@@ -200,6 +206,7 @@ describe('a pool with flipped bits in its data', () => {
     await dmg(`pool exclude --force --ranks=${ranks[0]} tank`);
     await until(async () => (await dmg('pool query tank')).includes('DER_DATA_LOSS'), 900);
     expect(await scrub('--query')).toMatchObject({ code: 1, objects: [{ label: 'safe', state: 'lost' }] });
+    expect(await dmg('pool query tank')).toContain(`rank ${ranks[0]} may have an intact copy`);
     await dmg(`system start --ranks=${ranks[0]}`);
     await dmg(`pool reintegrate --ranks=${ranks[0]} tank`);
     await rebuilt(0);
@@ -221,6 +228,19 @@ describe('a pool with flipped bits in its data', () => {
     expect(await scrub('--wait')).toMatchObject({ code: 0, objects: [] });
     bare = await pool.contOpen('bare', { mode: 'ro' });
     expect(await isIntact()).toBe(true);
+  });
+
+  it('no longer shows a rebuild as failed when the data that it could not copy is removed', async () => {
+    await pool.contCreate({ label: 'doomed', props: { rd_fac: '1', rd_lvl: '1' } });
+    const doomed = await pool.contOpen('doomed', { mode: 'rw' });
+    const { ranks } = await stored('doomed', 'RP_2G1', () => doomed);
+    for (const rank of ranks) flip(rank, '<doomed 1>');
+    await dmg(`pool drain --ranks=${ranks[0]} tank`);
+    await rebuilt(1, 'failed');
+    await pool.contDestroy('doomed', { force: true });
+    await until(async () => (await scrub('--query')).code === 0 && (await dmg('pool query tank')).includes('Rebuild done'), 900);
+    await dmg(`pool reintegrate --ranks=${ranks[0]} tank`);
+    await rebuilt(0);
   });
 
   it('drains a target at scrub_thresh', async () => {

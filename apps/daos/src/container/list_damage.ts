@@ -20,7 +20,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   else if (objects.length === 0) io.print(`No damage is known in container ${target.name}\n`);
   if (objects.length === 0 && isComplete) return { json };
   const remedy = objects.some(({ state }) => state === 'lost')
-    ? 'restore, overwrite or remove what is lost, and destroy the snapshots that have it'
+    ? 'return any excluded rank first; then restore, overwrite or remove what is still lost, and destroy the snapshots that have it'
     : `run: daos container check --repair ${target.pool} ${target.container}`;
   throw new VerbFailure(new Error(`container ${target.name} has damaged data; ${remedy}`), json);
 }

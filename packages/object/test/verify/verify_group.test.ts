@@ -98,3 +98,28 @@ it('the verifier goes through a large group in pages, and finds a difference on 
     await group.store(values[position]!, {});
   }
 });
+
+describe('a corrupt chunk of which a later write hides a part', () => {
+  async function verifyWith(other: 'equal' | 'different', ...bits: number[]) {
+    const obj = system.open('RP_2G1', CELL);
+    const group = new LocalGroup(system, obj);
+    await write(obj, 0, 7);
+    await write(obj, 6, 1);
+    await system.settled();
+    const older = async () => (await group.values()).filter(({ version }) => version.data.length === 7) as [StoredValue, StoredValue];
+    const [own, theirs] = await older();
+    if (other === 'different') await falsify(group, theirs);
+    await group.flip(own, ...bits);
+    const { finding } = await group.verify();
+    const [kept] = await older();
+    return [finding?.state, Buffer.compare(kept.version.data.subarray(0, 6), own.version.data.subarray(0, 6))];
+  }
+
+  it('is repaired if both parts are corrupt', async () => {
+    expect(await verifyWith('equal', 8, 6 * 8)).toEqual([undefined, 0]);
+  });
+
+  it('does not take the bytes of a replica that disagrees', async () => {
+    expect(await verifyWith('different', 6 * 8)).toEqual([GroupState.INCONSISTENT, 0]);
+  });
+});

@@ -24,6 +24,7 @@ class Host implements ScrubLeaderHost {
   recheck = async (known: GroupDamage): Promise<GroupDamage | undefined> => known;
   private clock = 0n;
 
+  lossesEnded = async () => undefined;
   now = () => ++this.clock;
   store = async (record: ScrubRecord) => void (this.stored = record);
 

@@ -30,7 +30,8 @@ export interface Choice {
  * Chooses chunk by chunk:
  * 1. A sound chunk stays.
  * 2. A corrupt one takes any bytes that match its checksum.
- * 3. Trusted bytes need not match if that is impossible: the chunk is void, or the offer lacks the original of a hidden record.
+ * 3. Trusted bytes need not match if that is impossible: the chunk is void, or the offer lacks the original of a hidden record. If a
+ *    complete offer has failed to match, the copies disagree, and no visible byte changes.
  */
 export function chooseBytes(wanted: VosVersion, offers: readonly Offer[]): Choice {
   const { size } = wanted;
@@ -43,9 +44,11 @@ export function chooseBytes(wanted: VosVersion, offers: readonly Offer[]): Choic
     const matches = ({ bytes }: Offer): boolean =>
       Buffer.compare(checksumIn(wanted, chunk, bytes) as Uint8Array, storedChecksum(wanted, chunk.index)) === 0;
     const trusted = offers.filter((offer) => offer.isTrusted && !knownIn(offer).includes(Known.NOT));
-    const exact = chunk.state === 'corrupt' ? offers.find(matches) : trusted.find((offer) => !knownIn(offer).includes(Known.HIDDEN));
-    const chosen = exact ?? trusted.find((offer) => knownIn(offer).includes(Known.HIDDEN));
-    if (chosen) data.set(chosen.bytes.subarray(chunk.from * size, chunk.to * size), chunk.from * size);
+    const complete = trusted.find((offer) => !knownIn(offer).includes(Known.HIDDEN));
+    const exact = chunk.state === 'corrupt' ? offers.find(matches) : complete;
+    const bytesIn = (bytes: Uint8Array): Uint8Array => bytes.subarray(chunk.from * size, chunk.to * size);
+    const chosen = exact ?? trusted.find(({ bytes }) => !complete || Buffer.compare(bytesIn(bytes), bytesIn(wanted.data)) === 0);
+    if (chosen) data.set(bytesIn(chosen.bytes), chunk.from * size);
     (chosen ? repaired : missing).push(chunk);
     if (chosen && !exact) replaced.push(chunk);
     if (!chosen && trusted.length > 0) disputed.push(chunk);
@@ -92,7 +95,12 @@ export function offerOf(wanted: VosVersion, layers: readonly VosVersion[], isTru
   return offer;
 }
 
-/** The same offer, for which the records that `isNeeded` leaves out need no original. */
-export function withHidden(offer: Offer, isNeeded: Uint8Array): Offer {
-  return { ...offer, known: offer.known.map((known, i) => (isNeeded[i] ? known : Known.HIDDEN)) };
+/** The same offer, in which the records that `isNeeded` leaves out need no original, and keep the value's own bytes. */
+export function withHidden(offer: Offer, wanted: VosVersion, isNeeded: Uint8Array): Offer {
+  const { data, size } = wanted;
+  const recordBytes = wanted.recx ? size : data.length;
+  const bytes = isNeeded.includes(0)
+    ? offer.bytes.map((byte, i) => (isNeeded[Math.trunc(i / recordBytes)] ? byte : (data[i] as number)))
+    : offer.bytes;
+  return { ...offer, bytes, known: offer.known.map((known, i) => (isNeeded[i] ? known : Known.HIDDEN)) };
 }

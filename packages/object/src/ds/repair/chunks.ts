@@ -20,7 +20,8 @@ const known = new WeakMap<VosVersion, readonly Chunk[]>();
 
 /**
  * Damage is a matter of the checksum chunk: one that does not match fails its reads, and the others stay readable. A void chunk has the
- * complement of its checksum. The mark `isDamaged` voids a whole value, unless some chunk shows where the damage is.
+ * complement of its checksum. The mark `isDamaged` voids a whole value, unless some chunk shows where the damage is. Even then it
+ * voids chunks of zeros, which a rebuild stores for what it cannot restore.
  */
 export function chunksOf(version: VosVersion): readonly Chunk[] {
   let chunks = known.get(version);
@@ -67,8 +68,10 @@ function verified(version: VosVersion): Chunk[] {
     const range = { index: chunks.length, from: Math.max(0, at), to: Math.min(records, at + step) };
     chunks.push({ ...range, state: stateOf(checksumIn(version, range, data), storedChecksum(version, range.index)) });
   }
-  const isUnlocated = isDamaged && chunks.every(({ state }) => state === 'sound');
-  return isUnlocated ? chunks.map((chunk) => ({ ...chunk, state: 'void' })) : chunks;
+  if (!isDamaged) return chunks;
+  const isUnlocated = chunks.every(({ state }) => state === 'sound');
+  const isFiller = ({ from, to, state }: Chunk): boolean => state === 'sound' && !data.subarray(from * size, to * size).some(Boolean);
+  return chunks.map((chunk) => (isUnlocated || isFiller(chunk) ? { ...chunk, state: 'void' } : chunk));
 }
 
 function stateOf(computed: Uint8Array | undefined, stored: Uint8Array): ChunkState {

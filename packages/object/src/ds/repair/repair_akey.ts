@@ -144,7 +144,7 @@ class ValueRepair {
     const holdings: { readonly cell: number; readonly versions: readonly VosVersion[] }[] = [];
     const ofWrite = (): Offer[] => {
       const offers = erasure ? codedOffers(erasure, this.cell, wanted, holdings) : replicaOffers(wanted, holdings);
-      return offers.map((offer) => withHidden(offer, needed));
+      return [...offers, ...offers.map((offer) => withHidden(offer, wanted, needed))];
     };
     for (const isInService of [true, false]) {
       const asked = holders.filter((holder) => holder.isInService === isInService);
@@ -158,7 +158,7 @@ class ValueRepair {
       const versions = await this.heldBy(holder, interval);
       offers.push(...replicaOffers(wanted, [{ versions }]));
       if (holder.isInService)
-        offers.push(withHidden(offerOf(wanted, oldestFirst(versions.filter(({ size }) => size > 0)), true, true), needed));
+        offers.push(withHidden(offerOf(wanted, oldestFirst(versions.filter(({ size }) => size > 0)), true, true), wanted, needed));
       yield offers;
     }
   }

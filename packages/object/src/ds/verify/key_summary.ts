@@ -1,5 +1,5 @@
 // What one shard shows of one key, in a form that neither aggregation nor the boundaries of its records change: see docs/verify.md.
-import { createHash, hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 
 import type { Epoch, Recx } from '@daos/common';
 import type { VosPiece, VosVersion } from '@daos/vos';
@@ -90,7 +90,10 @@ class CellSummary {
       const shape = single && own.lane === 0 ? `single ${single.epoch} ${single.wholeSize ?? single.size}` : textOf(shapes[i] ?? [], size);
       if (shape === own.shape) continue;
       own.shape = shape;
-      own.digest = hash('sha256', `${Buffer.from(own.digest).toString('hex')} ${state.view} ${shape}`, 'buffer').subarray(0, DIGEST_BYTES);
+      own.digest = createHash('sha256')
+        .update(`${Buffer.from(own.digest).toString('hex')} ${state.view} ${shape}`)
+        .digest()
+        .subarray(0, DIGEST_BYTES);
     }
   }
 

@@ -1,4 +1,5 @@
-import { UUID_NIL, objectIdToString } from '@daos/common';
+import { UUID_NIL, objectIdToString, type PoolMap } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 
 import { DamageState, type PoolDamagedObject, type PoolDeviceErrors, type PoolScrubStatus } from '../../scrub_rpc.js';
 import type { PoolContainer, PoolProblem } from '../../types.js';
@@ -25,23 +26,25 @@ export function scrubStatusOf({ damage, containers }: Omit<DamageFacts, 'name'>)
 }
 
 /** Lost data first. The commands name the files, for those who may read the container. */
-export function damageProblems(facts: DamageFacts): PoolProblem[] {
+export function damageProblems(facts: DamageFacts & { readonly map: PoolMap }): PoolProblem[] {
+  const absent = [...new Set(facts.map.targets.filter(isExcluded).map(({ rank }) => rank))];
   const { objects, omittedState } = scrubStatusOf(facts);
   const problems = [DamageState.LOST, DamageState.INCONSISTENT, DamageState.DAMAGED].flatMap((state) => {
     const counts = new Map<string, number>();
     for (const { container, label } of objects.filter((object) => object.state === state))
       counts.set(label || container, (counts.get(label || container) ?? 0) + 1);
-    return [...counts].slice(0, PROBLEMS_MAX).map(([container, count]) => problemOf(facts.name, container, state, count));
+    return [...counts].slice(0, PROBLEMS_MAX).map(([container, count]) => problemOf(facts.name, container, state, count, absent));
   });
   if (omittedState === 0) return problems;
   const text = `more objects are damaged${omittedState === DamageState.LOST ? ' or lost' : ''} than the pool can list; it looks for them when the list has space`;
   return [...problems, { text, command: `dmg pool scrub --wait ${facts.name}` }];
 }
 
-function problemOf(pool: string, container: string, state: number, count: number): PoolProblem {
+function problemOf(pool: string, container: string, state: number, count: number, absent: readonly number[]): PoolProblem {
   const subject = `container ${container} has ${count} object${count === 1 ? '' : 's'}`;
   if (state === DamageState.LOST) {
-    const remedy = 'restore, overwrite or remove the files, and destroy the snapshots that have them';
+    const first = absent.length > 0 ? `rank ${absent} may have an intact copy, so first start and reintegrate it; otherwise ` : '';
+    const remedy = `${first}restore, overwrite or remove the files, and destroy the snapshots that have them`;
     return { text: `${subject} with lost data; ${remedy}`, command: `daos container list-damage ${pool} ${container}` };
   }
   const what = state === DamageState.INCONSISTENT ? 'whose copies disagree' : 'with a corrupt copy that could not be repaired yet';

@@ -20,6 +20,8 @@ export interface PoolRebuild {
    * DER_CANCELED.
    */
   withoutCopying?(work: () => Promise<void>, signal: AbortSignal): Promise<void>;
+  /** The pool's record of damage has no lost data any more. */
+  lossesEnded?(): Promise<void>;
   /** The containers of which the failed targets hold no object that their reintegration would lose. */
   audit(targets: readonly Required<RankTargets>[], containers: readonly ContainerAudit[]): Promise<Uuid[]>;
   /** Empties what targets hold of the pool, before they are taken into it: their data are copied anew. */

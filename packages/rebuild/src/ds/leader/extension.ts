@@ -117,6 +117,10 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
     await this.leader?.stopByHand(options);
   }
 
+  async lossesEnded(): Promise<void> {
+    await this.leader?.lossesEnded();
+  }
+
   async withoutCopying(work: () => Promise<void>, signal: AbortSignal): Promise<void> {
     this.holds++;
     try {

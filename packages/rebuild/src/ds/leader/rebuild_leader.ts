@@ -23,6 +23,7 @@ import {
 const RETRY_MS = 5000;
 const RETRY_MS_MAX = 60_000;
 const NOTHING: RebuildCounts = { found: 0, objects: 0, records: 0, bytes: 0 };
+const DATA_LOSS = new DaosError('DATA_LOSS').status;
 const STOPPED = new DaosError('OP_CANCELED').status;
 const log = getLogger('rebuild');
 
@@ -192,6 +193,14 @@ export class RebuildLeader {
     // what was copied is told until the copies that it made superfluous are gone, too
     if (cleaningOp(options.pool.map) === RebuildOp.RECLAIM) return { ...last, state: 'busy', errorStatus };
     return { state: 'busy', version, errorStatus, seconds: 0, ...NOTHING };
+  }
+
+  /** No data is lost any more, so a run that has copied all else no longer counts as failed. */
+  async lossesEnded(): Promise<void> {
+    const { last } = this.record;
+    if (last?.errorStatus !== DATA_LOSS || this.failedVersion !== 0) return;
+    if (this.lastError?.status === DATA_LOSS) this.lastError = undefined;
+    await this.save({ last: { ...last, errorStatus: 0 } });
   }
 
   /** The error behind the status of `state`, if this leader saw it. */

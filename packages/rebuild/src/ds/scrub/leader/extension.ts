@@ -121,6 +121,7 @@ class PoolScrubs implements PoolServiceExtension, PoolScrub {
       },
       now: () => xs.hlc.get(),
       store: (record) => service.change(async (tx) => void tx.update(POOL_PATH_ROOT, PoolKey.DAMAGE, scrubRecordEncode(record))),
+      lossesEnded: async () => service.rebuild?.lossesEnded?.(),
       async poll(rank, targets, order, signal) {
         const to = { rank, tag: TAG_SYSTEM };
         return (await caller.call(to, SCRUB_POLL, { pool, targets, order }, { timeoutMs: TIMEOUT_MS, signal })).output.targets;

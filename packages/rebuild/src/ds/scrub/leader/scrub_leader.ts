@@ -38,6 +38,8 @@ export interface ScrubLeaderHost {
   readonly map: PoolMap;
   now(): Epoch;
   store(record: ScrubRecord): Promise<void>;
+  /** Called before a record without lost data replaces one that had some. */
+  lossesEnded(): Promise<void>;
   poll(rank: number, targets: readonly number[], order: ScrubOrder | undefined, signal: AbortSignal): Promise<readonly ScrubProgress[]>;
   /** Undefined: the group is sound, or gone. */
   recheck(known: GroupDamage, signal: AbortSignal): Promise<GroupDamage | undefined>;
@@ -254,6 +256,7 @@ export class ScrubLeader {
     const saved = this.stored.then(async () => {
       const record = make(this.record);
       if (record === this.record) return;
+      if (hasLosses(this.record) && !hasLosses(record)) await this.host.lossesEnded();
       await this.host.store(record);
       const isOtherOrder = record.order?.id !== this.record.order?.id || record.groups.length < this.record.groups.length;
       this.record = record;
@@ -266,4 +269,8 @@ export class ScrubLeader {
 
 function unverifiedTarget(target: number): ScrubProgress {
   return { target, device: UUID_NIL, isDone: true, objects: 0, totalObjects: 0, bytes: 0, repaired: 0, unverified: 1 };
+}
+
+function hasLosses({ groups, omitted }: ScrubRecord): boolean {
+  return groups[0]?.state === DamageState.LOST || omitted?.state === DamageState.LOST;
 }

@@ -1,4 +1,4 @@
-import { hash } from 'node:crypto';
+import { createHash } from 'node:crypto';
 
 import { UUID_NIL, objectIdToString, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas, type Xstream } from '@daos/engine';
@@ -64,7 +64,7 @@ export class Corruptions {
     this.unreported.checksum++;
     this.reports.request();
     const { threshold } = child.props.scrub;
-    if (++this.count === threshold) this.drain(threshold);
+    if (++this.count >= threshold && threshold > 0) this.drain(threshold);
   }
 
   repaired(container: Uuid, place: AkeyPlace, version: VosVersion, isCopied: boolean): void {
@@ -111,6 +111,7 @@ export class Corruptions {
   }
 
   private drain(threshold: number): void {
+    this.count = 0;
     log.error('too many corrupted values: requesting a drain of this target', { threshold });
     dsPoolDrainSelf(this.xs, this.child.uuid).catch((error: unknown) =>
       log.error('the drain of this target could not be started', { error: errorMessage(error) }),
@@ -121,7 +122,7 @@ export class Corruptions {
 function nameOf(container: Uuid, { oid, dkey, akey }: AkeyPlace, { epoch, recx }: VosVersion): string {
   const keys = [dkey, akey].map((key) => keyName(key.subarray(0, 64)));
   const place = [container, objectIdToString(oid.oid), oid.shard, epoch, recx?.idx, ...keys].join();
-  return hash('sha256', place, 'base64url').slice(0, NAME_LENGTH);
+  return createHash('sha256').update(place).digest('base64url').slice(0, NAME_LENGTH);
 }
 
 function fieldsOf(container: Uuid, { oid, dkey, akey }: AkeyPlace, { epoch, recx }: VosVersion): Record<string, string> {
