@@ -15,6 +15,8 @@ import { StaleDataError } from './stale_data.js';
 import { BLOCK_BYTES, SUPERBLOCK_BYTES, superblockDecode, superblockEncode, type Superblock } from './superblock.js';
 import { WriteQueue } from './write_queue.js';
 
+const UNREADABLE_MAX = 256;
+
 /** Copying more than this out of the page cache would hold up the thread longer than a hop to another costs. */
 const READ_NOW_BYTES_MAX = 1024 * 1024;
 /** Smallest space of a data file. */
@@ -47,6 +49,8 @@ export interface ReadRange {
  * zeroed). Reads see all earlier writes of this object, durable or not.
  */
 export class BioFile {
+  /** The latest ranges whose reads have failed. */
+  private readonly unreadable: { readonly offset: number; readonly end: number }[] = [];
   private readonly queue: WriteQueue;
   private readonly device: BioDevice | undefined;
   private readonly pool: BufferPool;
@@ -393,7 +397,7 @@ export class BioFile {
         try {
           return this.io.readNow(SUPERBLOCK_BYTES + offset, into) === into.length;
         } catch (error) {
-          throw counted(this.device, 'read', this.readError(error, offset, into.length));
+          throw this.countedOnce({ offset, into }, this.readError(error, offset, into.length));
         }
     }
   }
@@ -424,8 +428,16 @@ export class BioFile {
     const token = this.device?.ioStarted();
     const results = await Promise.allSettled(rest.map((range) => this.readOne(range)));
     if (token !== undefined) this.device?.ioEnded(token);
-    const failed = results.find((result) => result.status === 'rejected');
-    if (failed) throw counted(this.device, 'read', failed.reason as DaosError);
+    for (const [i, result] of results.entries())
+      if (result.status === 'rejected') throw this.countedOnce(rest[i] as ReadRange, result.reason as DaosError);
+  }
+
+  /** Retries and scrubs read a bad block again and again, which must not make its device faulty. */
+  private countedOnce({ offset, into }: ReadRange, error: DaosError): DaosError {
+    const [unreadable, end] = [this.unreadable, offset + into.length];
+    if (unreadable.some((range) => range.offset < end && offset < range.end)) return error;
+    if (error.der === 'NVME_IO' && unreadable.push({ offset, end }) > UNREADABLE_MAX) unreadable.shift();
+    return counted(this.device, 'read', error);
   }
 
   /** Whether a queued write holds all bytes of a range. Adds to `waits` the end of those that hold a part each. */

@@ -21,7 +21,7 @@ const BUG = /assertion failed|AssertionError|TypeError|RangeError|ReferenceError
 const LOG_ORIGIN = / [\d/]+ [\d:.]+ \S+ \S+\]/;
 const REBUILD = /data movement is pending|started, covering data up to epoch/;
 const ONLY_COPY = /object (\S+) has values that exist only on a faulty device/;
-const FINDING = /the verifier reports object /;
+const FINDING = /the verifier reports object .* as (\w+)/;
 
 export type Host = SimProcess<never>;
 
@@ -61,8 +61,9 @@ export class Cluster {
   }
 
   /** Otherwise a finding of the verifier is a false alarm, or a fault of the protocols. */
-  private get mayBeDamaged(): boolean {
-    return this.expectsDamage || this.objectsToRepair.size > 0;
+  private mayBe(state: string): boolean {
+    if (this.expectsDamage || this.objectsToRepair.size > 0) return true;
+    return state !== 'inconsistent' && this.excuses.explain('DER_NVME_IO', this.simulation.nowMs);
   }
 
   runsPrevious(name: string): boolean {
@@ -84,7 +85,8 @@ export class Cluster {
       print: (text) => {
         this.log(`${host.name} ${text.replace(LOG_ORIGIN, '').trimEnd()}`);
         if (BUG.test(text)) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
-        if (FINDING.test(text) && !this.mayBeDamaged) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
+        const [, state] = FINDING.exec(text) ?? [];
+        if (state !== undefined && !this.mayBe(state)) simulation.fail(new InvariantError(`${host.name} has logged: ${text}`));
         if (REBUILD.test(text)) this.onRebuild();
         const [, object] = ONLY_COPY.exec(text) ?? [];
         if (object === undefined) return;

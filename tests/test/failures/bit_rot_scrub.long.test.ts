@@ -1,4 +1,4 @@
-import { closeSync, openSync, readFileSync, readSync, writeSync } from 'node:fs';
+import { closeSync, openSync, readFileSync, readSync, statSync, truncateSync, writeSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
@@ -85,18 +85,25 @@ describe('a pool with flipped bits in its data', () => {
       readFileSync(join(temp.work, 'system', 'log', `daos_engine.${engine}.log`), 'utf8').includes(`rank set to ${rank}`),
     );
 
-  /** Returns whether the rank's data file has the mark, and flips a bit behind it if asked to. */
-  function touch(rank: number, mark: string, flips: boolean): boolean {
-    const fd = openSync(join(temp.work, 'system', 'storage', `engine${engineOf(rank)}`, 'data', pool.uuid, 'vos-0.data'), 'r+');
-    const bytes = Buffer.allocUnsafe(HEAD_BYTES);
-    const at = bytes.subarray(0, readSync(fd, bytes, 0, HEAD_BYTES, 0)).indexOf(mark);
-    if (at >= 0 && flips) writeSync(fd, Buffer.of(bytes[at + 50]! ^ 4), 0, 1, at + 50);
+  const dataOf = (rank: number) => join(temp.work, 'system', 'storage', `engine${engineOf(rank)}`, 'data', pool.uuid, 'vos-0.data');
+
+  function offsetOf(rank: number, mark: string): number {
+    const [fd, bytes] = [openSync(dataOf(rank), 'r'), Buffer.allocUnsafe(HEAD_BYTES)];
+    const length = readSync(fd, bytes, 0, HEAD_BYTES, 0);
     closeSync(fd);
-    return at >= 0;
+    return bytes.subarray(0, length).indexOf(mark);
   }
 
-  const holdersOf = (mark: string): number[] => RANKS.filter((rank) => touch(rank, mark, false));
-  const flip = (rank: number, mark: string): void => expect(touch(rank, mark, true)).toBe(true);
+  const holdersOf = (mark: string): number[] => RANKS.filter((rank) => offsetOf(rank, mark) >= 0);
+
+  /** One bit of the mark's first byte. */
+  function flip(rank: number, mark: string): void {
+    const at = offsetOf(rank, mark);
+    expect(at).toBeGreaterThan(0);
+    const fd = openSync(dataOf(rank), 'r+');
+    writeSync(fd, '=', at);
+    closeSync(fd);
+  }
 
   async function stored(name: string, className = 'RP_2G1', container = () => safe) {
     const bytes = marked(name);
@@ -110,6 +117,20 @@ describe('a pool with flipped bits in its data', () => {
     };
     return { ranks: holdersOf(`<${name} 0>`) as [number, number], isIntact };
   }
+
+  it('rewrites a value that cannot be read, and counts its bad block once', async () => {
+    const { ranks, isIntact } = await stored('unreadable');
+    // A short read fails like a bad block. No later value lies behind the mark.
+    const { size } = statSync(dataOf(ranks[0]));
+    truncateSync(dataOf(ranks[0]), offsetOf(ranks[0], '<unreadable 2>'));
+    expect(await scrub('--wait')).toMatchObject({ code: 0, scrub: { unverified: 0 }, objects: [] });
+    await until(async () => (await scrub('--query')).devices.length > 0, 300);
+    expect(await scrub('--query', '--wait')).toMatchObject({ code: 0, devices: [{ rank: ranks[0], io_errors: 1 }] });
+    truncateSync(dataOf(ranks[0]), size);
+    flip(ranks[1], '<unreadable 2>');
+    expect(await isIntact()).toBe(true);
+    expect(await scrub('--wait')).toMatchObject({ code: 0 });
+  });
 
   it('repairs both replicas from each other in a requested scrub, and counts the errors of each device', async () => {
     const { ranks, isIntact } = await stored('both');

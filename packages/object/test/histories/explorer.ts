@@ -197,7 +197,10 @@ class Batch {
 
   private async reachPoint(): Promise<void> {
     await this.system.settled();
-    this.points.push(this.system.targets.clockOf(0).get());
+    const clock = this.system.targets.clockOf(0);
+    // VOS aggregates no range of a single epoch.
+    clock.get();
+    this.points.push(clock.get());
   }
 
   private get now(): Epoch {

@@ -99,6 +99,7 @@ export class LocalGroup {
       erasure,
       withShard: async (work) => work(this.vos(place)),
       verified: () => undefined,
+      isDeviceServing: () => true,
       aggregationLimit: () => EPOCH_MAX,
       views: async () => this.views(),
       holders: async () => this.places.filter(({ shard }) => shard !== place.shard).map(holderAt),

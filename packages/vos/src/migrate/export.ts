@@ -1,4 +1,13 @@
-import { DaosError, IodType, iodChecksumsVerify, recxChecksumsVerify, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
+import {
+  DaosError,
+  IodType,
+  iodChecksumsVerify,
+  recxChecksumsVerify,
+  isDaosError,
+  type Epoch,
+  type EpochRange,
+  type UnitOid,
+} from '@daos/common';
 
 import { stateOf } from '../container.js';
 import type { Container } from '../container_state.js';
@@ -33,6 +42,8 @@ export interface VosShardExport {
   readonly isOutline?: boolean;
   /** The data file is not read: its values are exported as damaged, with zeros for their bytes. */
   readonly isIndexOnly?: boolean;
+  /** Only the values that cannot be read are exported in that way. */
+  readonly marksUnreadable?: boolean;
   /** Of these dkeys only, in the order of the index here. */
   readonly dkeys?: readonly Uint8Array[];
   /** Key of the index at which dkeys end. */
@@ -77,7 +88,15 @@ const EXAMINED_PER_SCAN = 1024;
  * has no rows. DER_INPROGRESS when a transaction of the range is not decided: try again.
  */
 export async function vosShardExport(container: VosContainer, request: VosShardExport): Promise<VosExported> {
-  return new Export(stateOf(container), request).run();
+  const unreadable = new Set<number>();
+  for (;;) {
+    const known = unreadable.size;
+    try {
+      return await new Export(stateOf(container), request, unreadable).run();
+    } catch (error) {
+      if (unreadable.size === known) throw error;
+    }
+  }
 }
 
 class Export {
@@ -97,6 +116,8 @@ class Export {
   constructor(
     private readonly container: Container,
     private readonly request: VosShardExport,
+    /** The first blocks of the values that are not to be read. */
+    private readonly unreadable: Set<number>,
   ) {}
 
   async run(): Promise<VosExported> {
@@ -119,14 +140,14 @@ class Export {
 
   /** On its way in the same turn: nobody can have given back the blocks. */
   private async readBeside(): Promise<Uint8Array[]> {
-    const { beside, container, request } = this;
+    const { beside, request } = this;
     if (request.isIndexOnly) return beside.map(({ dataBytes }) => new Uint8Array(dataBytes));
     const data: Uint8Array[] = [];
     const coming: Promise<void>[] = [];
     try {
       for (let i = 0; i < beside.length; i++) {
         const record = beside[i] as ValueRecord;
-        const read = this.isWanted(record) ? container.store.data.read(record, 0, record.dataBytes, request.loans) : EMPTY;
+        const read = this.isWanted(record) ? (request.marksUnreadable ? this.readOrNote(record) : this.read(record)) : EMPTY;
         data.push(read instanceof Promise ? EMPTY : read);
         if (read instanceof Promise) coming.push(read.then((bytes) => void (data[i] = bytes)));
       }
@@ -136,6 +157,19 @@ class Export {
       if (coming.length > 0) await Promise.allSettled(coming);
     }
     return data;
+  }
+
+  private read(record: ValueRecord): Uint8Array | Promise<Uint8Array> {
+    return this.container.store.data.read(record, 0, record.dataBytes, this.request.loans);
+  }
+
+  private async readOrNote(record: ValueRecord): Promise<Uint8Array> {
+    try {
+      return this.unreadable.has(record.block) ? new Uint8Array(record.dataBytes) : await this.read(record);
+    } catch (error) {
+      if (isDaosError(error, 'NVME_IO')) this.unreadable.add(record.block);
+      throw error;
+    }
   }
 
   private dkeys(objectNo: number, start: PartPlace | undefined): PartPlace | undefined {
@@ -217,7 +251,7 @@ class Export {
     }
     const isBeside = block >= 0;
     if (!isBeside && this.request.verifies) verify(record, data);
-    const state = { isCorrupted: isCorrupted || (isBeside && this.request.isIndexOnly), wholeSize };
+    const state = { isCorrupted: isCorrupted || (isBeside && (this.request.isIndexOnly || this.unreadable.has(block))), wholeSize };
     this.writeDoubt(record.owner);
     this.writer.value(new ValueRecord(epoch, minor, size, lo, hi, isExtent, -1, checksums, data, isBeside, state), isBeside);
     if (isBeside) {

@@ -43,9 +43,10 @@ export function chooseBytes(wanted: VosVersion, offers: readonly Offer[]): Choic
     const knownIn = ({ known }: Offer): Uint8Array => known.subarray(chunk.from, chunk.to);
     const matches = ({ bytes }: Offer): boolean =>
       Buffer.compare(checksumIn(wanted, chunk, bytes) as Uint8Array, storedChecksum(wanted, chunk.index)) === 0;
+    const confirms = (offer: Offer): boolean => checksums !== undefined && !knownIn(offer).includes(Known.NOT) && matches(offer);
     const trusted = offers.filter((offer) => offer.isTrusted && !knownIn(offer).includes(Known.NOT));
     const complete = trusted.find((offer) => !knownIn(offer).includes(Known.HIDDEN));
-    const exact = chunk.state === 'corrupt' ? offers.find(matches) : complete;
+    const exact = chunk.state === 'corrupt' ? offers.find(matches) : (complete ?? offers.find(confirms));
     const bytesIn = (bytes: Uint8Array): Uint8Array => bytes.subarray(chunk.from * size, chunk.to * size);
     const chosen = exact ?? trusted.find(({ bytes }) => !complete || Buffer.compare(bytesIn(bytes), bytesIn(wanted.data)) === 0);
     if (chosen) data.set(bytesIn(chosen.bytes), chunk.from * size);

@@ -44,8 +44,10 @@ export interface Unrepaired {
 /**
  * Repairs the values of an akey on this shard that reads can need, chunk by chunk. It modifies no other shard, and only
  * replaces what is still stored, so it needs no hold on aggregation.
+ *
+ * With `hasBadBlocks`, a value that cannot be read counts as corrupt in all chunks. Some of them may be intact, so it is replaced only whole.
  */
-export async function repairAkey(host: RepairHost, place: AkeyPlace): Promise<Unrepaired> {
+export async function repairAkey(host: RepairHost, place: AkeyPlace, hasBadBlocks: boolean): Promise<Unrepaired> {
   const views = await host.views();
   const left: Unrepaired = { lostAt: undefined, isDisputed: false };
   const { oid, flavours, dkey, akey } = place;
@@ -53,11 +55,11 @@ export async function repairAkey(host: RepairHost, place: AkeyPlace): Promise<Un
   const own: Holder['read'] = (_, epr, from) =>
     host.withShard((vos) => {
       const anchor = from ?? vosShardAnchor(vos, place, position, dkey);
-      return vosShardExport(vos, { oid, flavours, epr, dkeys: [dkey], ...(anchor && { anchor }) });
+      return vosShardExport(vos, { oid, flavours, epr, dkeys: [dkey], marksUnreadable: hasBadBlocks, ...(anchor && { anchor }) });
     });
   for await (const version of versionsOf(own, place, { lo: 0n, hi: views.at(-1) ?? 0n })) {
     if (version.size === 0 || isSound(version)) continue;
-    await new ValueRepair(host, place, version, views).run(left);
+    await new ValueRepair(host, place, version, views).run(left, hasBadBlocks && version.isDamaged === true);
   }
   return left;
 }
@@ -92,7 +94,7 @@ class ValueRepair {
     this.cell = this.cellOf(place.oid.shard);
   }
 
-  async run(left: Unrepaired): Promise<void> {
+  async run(left: Unrepaired, mayBeUnread: boolean): Promise<void> {
     const { host, place, wanted, views } = this;
     const at = views.findIndex((view) => view >= wanted.epoch);
     const interval = { lo: (views[at - 1] ?? -1n) + 1n, hi: views[at] as Epoch };
@@ -111,7 +113,7 @@ class ValueRepair {
       choice = chooseBytes(wanted, [...offers, ...more]);
       if (!choice.missing.some(isIn(needed))) break;
     }
-    await this.store(choice, interval.hi);
+    if (!mayBeUnread || choice.missing.length === 0) await this.store(choice, interval.hi);
     left.isDisputed ||= choice.disputed.some(isIn(needed));
     const lost = choice.missing.filter((chunk) => isIn(visible)(chunk) && !choice.disputed.includes(chunk));
     if (lost.length === 0 || this.isUnsure || this.cell >= (host.erasure?.code.dataCells ?? 1)) return;

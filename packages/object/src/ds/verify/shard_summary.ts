@@ -22,6 +22,8 @@ const NO_CONTENT: KeyContent = { lanes: [], prints: [] };
 export interface SummaryHost extends ReaderHost, RepairHost, Pick<VosShardExport, 'isInDoubt'> {
   /** No aggregation has gone beyond this epoch. A shard that was just opened knows no bound but the present. */
   aggregationLimit(): Epoch;
+  /** An I/O error is then a bad block, which is repaired like corruption. Otherwise it fails the summary. */
+  isDeviceServing(): boolean;
 }
 
 /**
@@ -100,14 +102,16 @@ async function summarizeKey(
   const levels = akey ? [object, dkey, akey.events] : [object, dkey];
   const summary = { dkey: place.dkey, akey: place.akey, life: lifeOf([...keyStates(levels, views)]), ...NO_CONTENT, lostAt: 0n };
   if (!akey) return { ...summary, damage: KeyDamage.NONE };
+  let hasBadBlocks = false;
   const read = (): Promise<KeyContent | undefined> =>
     contentOf(host, place, keyStates(levels, views, akey.layers), views).catch((error: unknown) => {
-      if (!isDaosError(error, 'CSUM')) throw error;
+      if (isDaosError(error, 'NVME_IO') && host.isDeviceServing()) hasBadBlocks = true;
+      else if (!isDaosError(error, 'CSUM')) throw error;
       return undefined;
     });
   try {
     let content = await read();
-    const left = content ? undefined : await repairAkey(host, place);
+    const left = content ? undefined : await repairAkey(host, place, hasBadBlocks);
     if ((content ??= await read())) return { ...summary, ...content, damage: KeyDamage.NONE };
     if (left?.lostAt !== undefined) return { ...summary, damage: KeyDamage.LOST, lostAt: left.lostAt };
     return { ...summary, damage: left?.isDisputed ? KeyDamage.DISPUTED : KeyDamage.CORRUPT };

@@ -82,6 +82,7 @@ export class LocalShards {
     const pool = child.uuid;
     return {
       erasure: erasureOf(unit, cellRecords),
+      isDeviceServing: () => !child.isDetached && !child.device?.refusal('scrub'),
       withShard: (work) => {
         this.checkOpen();
         return dsContShard(xs, pool, container, work);
