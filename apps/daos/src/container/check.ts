@@ -64,7 +64,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   );
   if (inconsistent === repaired) return { json: counts };
   const remedy = repairs
-    ? 'overwrite or remove them, or restore a backup'
+    ? 'overwrite or remove them, or restore a backup, and destroy the snapshots that have them'
     : `run: daos container check --repair ${target.pool} ${target.container}`;
   const failure = new DaosError('MISMATCH', `${inconsistent - repaired} of ${checked} objects are inconsistent, named above; ${remedy}`);
   throw new VerbFailure(
@@ -100,7 +100,7 @@ async function checkObject(
   counts.inconsistent++;
   if (repaired > 0) io.print(`${subject}: the servers have repaired ${repaired} corrupt value${repaired === 1 ? '' : 's'}\n`);
   const repairs = context.options.repair === true;
-  if (state !== 'sound') io[repairs ? 'notice' : 'error'](`${subject} is inconsistent: ${detail}`);
+  if (state !== 'sound') io[repairs ? 'notice' : 'error'](`${subject} is inconsistent: ${detail.replace(`${subject}: `, '')}`);
   if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid)))) return state;
   counts.repaired = (counts.repaired ?? 0) + 1;
   return 'sound';

@@ -13,6 +13,8 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   if (other) throw new UsageError('give only one of --query, --stop and --clear-errors');
   if (waits && action !== 'start' && action !== 'query') throw new UsageError('--wait cannot be combined with --stop or --clear-errors');
   const status = await withControl(context, async (client) => {
+    const isIdle = action === 'stop' && (await poolScrub(client, id, 'query')).run?.state !== 'running';
+    if (isIdle) throw new Error(`no scrub of pool ${id} is running`);
     const first = await poolScrub(client, id, action);
     if (!waits) return first;
     using progress = new ProgressLine(io);

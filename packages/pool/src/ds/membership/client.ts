@@ -1,4 +1,5 @@
-import { PoolMap } from '@daos/common';
+import { DaosError, PoolMap } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import type { Xstream } from '@daos/engine';
 
 import { POOL_LIST_DOUBTS } from '../../lease_rpc.js';
@@ -147,5 +148,7 @@ export async function dsPoolSvcRebuildFailure(xs: Xstream, pool: PoolSvcTarget):
 
 /** See `POOL_SCRUB`. */
 export function dsPoolSvcScrub(xs: Xstream, pool: PoolSvcTarget, action: number): Promise<PoolScrubStatus> {
-  return svcCall(xs, pool, POOL_SCRUB, { action });
+  return orEarlier(svcCall(xs, pool, POOL_SCRUB, { action }), () => {
+    throw new DaosError('NOTSUPPORTED', "the pool's leader runs an earlier release, which cannot scrub on request; upgrade all servers");
+  });
 }

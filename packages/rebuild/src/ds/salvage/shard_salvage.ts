@@ -7,6 +7,7 @@ import {
   isDaosError,
   objectIdClass,
   objectIdToString,
+  recxChecksumsVerify,
   type Epoch,
   type EpochRange,
   type UnitOid,
@@ -110,7 +111,10 @@ export class ShardSalvage {
     const retry = context.patience();
     const fails = async (epoch: Epoch): Promise<boolean> => {
       try {
-        await vos.fetch({ oid, flavours: flavoursOf(oid.oid), epoch, flags: 0, dkey, iods });
+        const [found] = await vos.fetch({ oid, flavours: flavoursOf(oid.oid), epoch, flags: 0, dkey, iods });
+        // A value of which some chunks were found is not marked.
+        for (const { stored } of recx ? (found?.pieces ?? []) : [])
+          if (stored && found) recxChecksumsVerify(stored.recx, found.size, stored.data, stored.checksums);
         return false;
       } catch (error) {
         if (isDaosError(error, 'CSUM', 'DATA_LOSS')) return true;

@@ -27,6 +27,8 @@ export const upgrade: Operation = {
       await untilUpgraded(world);
     };
     await step.command(UPGRADE);
+    // As the manual says, it has to be repeated for a rank that was excluded.
+    if (world.failures.isAny) return;
     step.afterwards = () => untilUpgraded(world);
     await untilUpgraded(world);
   },
