@@ -22,7 +22,7 @@ import {
   type RankTargets,
 } from '../../membership_rpc.js';
 import { POOL_QUERY } from '../../rpc.js';
-import { POOL_SCRUB, type PoolScrubStatus } from '../../scrub_rpc.js';
+import { POOL_SCRUB, ScrubAction, type PoolScrubStatus } from '../../scrub_rpc.js';
 import type { PoolHealth } from '../../types.js';
 import type { PoolSvcTarget } from '../api.js';
 import { svcAnswer, svcCall } from '../svc_call.js';
@@ -149,6 +149,7 @@ export async function dsPoolSvcRebuildFailure(xs: Xstream, pool: PoolSvcTarget):
 /** See `POOL_SCRUB`. */
 export function dsPoolSvcScrub(xs: Xstream, pool: PoolSvcTarget, action: number): Promise<PoolScrubStatus> {
   return orEarlier(svcCall(xs, pool, POOL_SCRUB, { action }), () => {
+    if (action === ScrubAction.QUERY) return { run: undefined, objects: [], omittedState: 0, devices: [] };
     throw new DaosError('NOTSUPPORTED', "the pool's leader runs an earlier release, which cannot scrub on request; upgrade all servers");
   });
 }
