@@ -114,7 +114,7 @@ export class Clients {
   /** Resolves when every call has returned. */
   async stop(): Promise<void> {
     this.isRunning = false;
-    await Promise.all(this.loops.values());
+    await Promise.all([...this.loops.values(), this.raw?.stop()]);
   }
 
   /** For a healthy system: every operation succeeds, the history is right, and the replicas and parity of every object agree. */

@@ -61,9 +61,13 @@ export class Raw implements Workload {
       await client.thread.run(() => this.attempt(client, () => raw.checkAll(container, { withSnapshots: false })));
   }
 
-  async finish({ thread }: Client): Promise<void> {
+  /** Resolves when no burst writes any more. */
+  async stop(): Promise<void> {
     this.isEnding = true;
     await Promise.all(this.bursts.values());
+  }
+
+  async finish({ thread }: Client): Promise<void> {
     const check = ({ client, container, raw }: Writer): Promise<void> =>
       client.thread.run(() => raw.checkAggregated(container, () => client.thread.sleep(AGGREGATION_MS)));
     await Promise.all(this.writers.map(check));
