@@ -132,6 +132,20 @@ describe('a pool with flipped bits in its data', () => {
     expect(await scrub('--wait')).toMatchObject({ code: 0 });
   });
 
+  it('records a block that no replica can read as lost, until it is readable again', async () => {
+    const { ranks, isIntact } = await stored('nowhere');
+    const files = ranks.map((rank) => ({ path: dataOf(rank), size: statSync(dataOf(rank)).size, at: offsetOf(rank, '<nowhere 2>') }));
+    for (const { path, at } of files) truncateSync(path, at);
+    expect(await scrub('--wait')).toMatchObject({ code: 1, objects: [{ label: 'safe', state: 'lost' }] });
+    const { path, at } = files[0]!;
+    const fd = openSync(path, 'r+');
+    writeSync(fd, marked('nowhere').subarray(2 * CHUNK_BYTES + 100), 0, undefined, at);
+    closeSync(fd);
+    for (const file of files) truncateSync(file.path, file.size);
+    await until(async () => (await scrub('--wait')).code === 0, 300);
+    expect(await isIntact()).toBe(true);
+  });
+
   it('repairs both replicas from each other in a requested scrub, and counts the errors of each device', async () => {
     const { ranks, isIntact } = await stored('both');
     flip(ranks[0], '<both 0>');

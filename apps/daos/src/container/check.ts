@@ -140,7 +140,7 @@ async function repairObject(
     if (state !== 'sound') io.error(`${subject} is still inconsistent: ${detail}`);
     return state === 'sound';
   } catch (error) {
-    if (!isDaosError(error, 'CSUM', 'DATA_LOSS')) return explainBusy(error);
+    if (!isDaosError(error, 'CSUM', 'DATA_LOSS', 'NVME_IO')) return explainBusy(error);
     io.error(`${subject} cannot be repaired: ${describeError(error)}`);
     return false;
   }

@@ -74,6 +74,17 @@ describe.each(CLASSES)('random bits that flip in an object of class %s', (name) 
   });
 });
 
+it('a chunk that spans a partial stripe and a full one is repaired from copies and parity together', async () => {
+  const obj = system.open('EC_2P1G1', CHUNK / 2);
+  const group = new LocalGroup(system, obj);
+  await dcObjUpdate(obj, DKEY, [arrayIod(1, 2 * CHUNK - 1)], [seededRandom(1).bytes(2 * CHUNK - 1)]);
+  await system.settled();
+  for (const value of await group.values()) {
+    await group.flip(value, 0, 8 * value.version.data.length - 1);
+    expect(await group.verify()).toMatchObject({ ...SOUND, repaired: 1 });
+  }
+});
+
 describe.each(CLASSES)('a history of an object of class %s', (name) => {
   const LENGTH = 3 * 4 * 6;
 

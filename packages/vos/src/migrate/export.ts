@@ -42,7 +42,7 @@ export interface VosShardExport {
   readonly isOutline?: boolean;
   /** The data file is not read: its values are exported as damaged, with zeros for their bytes. */
   readonly isIndexOnly?: boolean;
-  /** Only the values that cannot be read are exported in that way. */
+  /** A value with a bad block is exported as damaged, with zeros around that block. */
   readonly marksUnreadable?: boolean;
   /** Of these dkeys only, in the order of the index here. */
   readonly dkeys?: readonly Uint8Array[];
@@ -82,6 +82,8 @@ const AKEY_RANGE = [new IndexKey(), new IndexKey()] as const;
 /** Extents that are looked at in one go. */
 const RECORDS_PER_SCAN = 64;
 const EXAMINED_PER_SCAN = 1024;
+
+const PIECE_BYTES = 32 * 1024;
 
 /**
  * The next part of an object: all versions, punches, holes and removals of the range, as they are stored. An object that does not exist
@@ -165,11 +167,21 @@ class Export {
 
   private async readOrNote(record: ValueRecord): Promise<Uint8Array> {
     try {
-      return this.unreadable.has(record.block) ? new Uint8Array(record.dataBytes) : await this.read(record);
+      return await (this.unreadable.has(record.block) ? this.readPieces(record) : this.read(record));
     } catch (error) {
-      if (isDaosError(error, 'NVME_IO')) this.unreadable.add(record.block);
+      // A device that has failed as a whole may return.
+      if (isDaosError(error, 'NVME_IO') && this.container.store.data.isServing) this.unreadable.add(record.block);
       throw error;
     }
+  }
+
+  /** With zeros for those that fail. */
+  private async readPieces(record: ValueRecord): Promise<Uint8Array> {
+    const bytes = new Uint8Array(record.dataBytes);
+    const readPiece = async (at: number): Promise<void> =>
+      bytes.set(await this.container.store.data.read(record, at, Math.min(PIECE_BYTES, bytes.length - at)), at);
+    await Promise.allSettled(Array.from({ length: Math.ceil(bytes.length / PIECE_BYTES) }, (_, i) => readPiece(i * PIECE_BYTES)));
+    return bytes;
   }
 
   private dkeys(objectNo: number, start: PartPlace | undefined): PartPlace | undefined {

@@ -131,6 +131,10 @@ export class DataStore {
     return bytes >= this.fileBytesMin || (this.takesSmallValues && bytes >= SMALL_BYTES_MIN && this.fileBytesMin < Infinity);
   }
 
+  get isServing(): boolean {
+    return this.file !== undefined && !this.device?.refusal('a read');
+  }
+
   /** DER_NVME_IO when the device does not serve, DER_OVERLOAD_RETRY when too much waits for it. */
   checkDevice(bytes: number): void {
     const refusal = this.device?.refusal('an update') ?? this.file?.canQueue(bytes);

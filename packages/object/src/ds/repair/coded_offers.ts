@@ -62,7 +62,9 @@ class ArrayCells {
     const sources = others
       .map((one): [number, Offer] => [one, this.stored(one, run)])
       .filter(([, { known }]) => known.includes(Known.EXACT));
-    return [this.stored(cell, run), ...subsetsOf(sources, code.dataCells).map((subset) => this.decoded(cell, run, subset))];
+    // A checksum chunk can span a full stripe, which is decoded, and a partial one, which has copies.
+    const copies = (): Offer => this.stored(cell, run, emptyOffer(this.wanted, true));
+    return [copies(), ...subsetsOf(sources, code.dataCells).map((subset) => this.decoded(cell, run, subset, copies()))];
   }
 
   /** A parity shard's copy of records, in the indices of users. */
@@ -86,15 +88,15 @@ class ArrayCells {
   }
 
   /** What is stored of a cell: on its own shard, and for a data cell as copies on the parity shards. */
-  private stored(cell: number, run: Recx): Offer {
+  private stored(cell: number, run: Recx, into?: Offer): Offer {
     const { code, stripes } = this.group;
     const { size } = this.wanted;
     const isData = cell < code.dataCells;
-    const offer = { bytes: new Uint8Array(size * Number(run.nr)), known: new Uint8Array(Number(run.nr)), isTrusted: true };
-    const paintAll = (into: Offer, recx: Recx, isHolder: (other: number) => boolean): void => {
+    const offer = into ?? { bytes: new Uint8Array(size * Number(run.nr)), known: new Uint8Array(Number(run.nr)), isTrusted: true };
+    const paintAll = (onto: Offer, recx: Recx, isHolder: (other: number) => boolean): void => {
       const layers = this.holdings.flatMap((one) => (isHolder(one.cell) ? one.versions : []));
       for (const layer of oldestFirst(layers.filter((one) => one.size > 0 && one.recx && inBoth([one.recx], [recx]).length > 0)))
-        paint(into, { ...this.wanted, recx }, layer);
+        paint(onto, { ...this.wanted, recx }, layer);
     };
     let at = 0;
     for (const recx of isData ? stripes.seenAs(cell, run) : []) {
@@ -108,10 +110,9 @@ class ArrayCells {
   }
 
   /** Each record is decoded from the first k cells that are sound there. */
-  private decoded(cell: number, run: Recx, sources: readonly [number, Offer][]): Offer {
+  private decoded(cell: number, run: Recx, sources: readonly [number, Offer][], offer: Offer): Offer {
     const { code, stripes } = this.group;
     const { size } = this.wanted;
-    const offer = emptyOffer(this.wanted, true);
     const soundAt = (i: number): number => sources.reduce((bits, [, { known }], n) => bits + (known[i] ? 2 ** n : 0), 0);
     for (const [from, to] of runsOf(0, Number(run.nr), soundAt)) {
       const sound = new Map(sources.filter(([, { known }]) => known[from]));

@@ -45,7 +45,7 @@ export interface Unrepaired {
  * Repairs the values of an akey on this shard that reads can need, chunk by chunk. It modifies no other shard, and only
  * replaces what is still stored, so it needs no hold on aggregation.
  *
- * With `hasBadBlocks`, a value that cannot be read counts as corrupt in all chunks. Some of them may be intact, so it is replaced only whole.
+ * With `hasBadBlocks`, chunks that cannot be read count as corrupt. A later read may succeed, so their value is replaced only whole.
  */
 export async function repairAkey(host: RepairHost, place: AkeyPlace, hasBadBlocks: boolean): Promise<Unrepaired> {
   const views = await host.views();

@@ -45,7 +45,16 @@ export function serveRepairs({ xs }: ObjTarget, withShard: WithShard): void {
       checkServer(OBJ_HISTORY_READ.name, request);
       const { pool, container, dkey, lo, hi, withoutData, bytesMax, anchor } = request.input;
       const { unit: oid, flavours } = objectOf(request.input, request.input);
-      const wanted = { oid, flavours, epr: { lo, hi }, withoutData, dkeys: [dkey], bytesMax, ...(anchor && { anchor }) };
+      const wanted = {
+        oid,
+        flavours,
+        epr: { lo, hi },
+        withoutData,
+        dkeys: [dkey],
+        bytesMax,
+        marksUnreadable: true,
+        ...(anchor && { anchor }),
+      };
       const { rows, data, next } = await withShard(pool, container, (vos) => vosShardExport(vos, wanted));
       const all = [rows, ...data];
       return { output: { sizes: all.map(({ length }) => length), next }, data: all };

@@ -1,3 +1,5 @@
+import { isDeepStrictEqual } from 'node:util';
+
 import {
   ComponentStatus,
   DaosError,
@@ -112,8 +114,9 @@ export class ScrubLeader {
         const subject = `object ${objectIdToString(damage.unit.oid)} of container ${damage.container}`;
         log.error(`${this.host.name}: the verifier reports ${subject} as ${DAMAGE_STATE_NAMES[damage.state]}`);
       }
-      // A new entry object also voids a recheck that began before.
-      return withGroup(record, known && severityOf(known) > severityOf(damage) ? { ...known } : damage, this.host.now());
+      if (!known || severityOf(known) < severityOf(damage)) return withGroup(record, damage, this.host.now());
+      // A new entry object voids a recheck that began before.
+      return { ...record, groups: record.groups.map((one) => (one === known ? { ...known } : one)) };
     });
   }
 
@@ -257,7 +260,7 @@ export class ScrubLeader {
       const record = make(this.record);
       if (record === this.record) return;
       if (hasLosses(this.record) && !hasLosses(record)) await this.host.lossesEnded();
-      await this.host.store(record);
+      if (!isDeepStrictEqual(record, this.record)) await this.host.store(record);
       const isOtherOrder = record.order?.id !== this.record.order?.id || record.groups.length < this.record.groups.length;
       this.record = record;
       if (isOtherOrder) this.woken.abort();
