@@ -3,6 +3,7 @@ import { contModuleWith } from '@daos/container/ds';
 import type { EngineModule } from '@daos/engine';
 
 import { startRebuildEngine } from '../../src/ds/engine/serve.js';
+import { startScrubEngine, startScrubTarget } from '../../src/ds/scrub/target/serve.js';
 import { startRebuildTarget } from '../../src/ds/target/rebuild_target.js';
 
 /** What engines do for leaders, without one of their own: the test leads. */
@@ -12,10 +13,12 @@ export const engineSideModule: EngineModule = {
   version: 5,
   start(xs) {
     if (xs.kind === 'target') {
+      startScrubTarget(xs);
       startRebuildTarget(xs);
       return {};
     }
     const engine = startRebuildEngine(xs);
+    startScrubEngine(xs);
     return { cleanup: () => engine.close() };
   },
 };
