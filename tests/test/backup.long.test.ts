@@ -344,8 +344,16 @@ describe('with two systems', () => {
       expect(await snapshots('raw')).toEqual([]);
     });
 
+    it('has the servers repair a value that does not match its checksum', async () => {
+      await large.pool.contCreate({ label: 'summed', props: REDUNDANT });
+      const value = random.bytes(MIB);
+      await using(large, 'summed', async (container) => (await container.kv('damaged', { class: 'RP_2G1' })).put('key', value));
+      await damageOneCopy(value.subarray(8192, 8256));
+      expect(await done(large, 'container check tank summed')).toContain('inconsistent: 1\nrepaired: 1\n');
+      expect(await done(large, 'container check tank summed')).toContain('inconsistent: 0\n');
+    });
+
     it.each([
-      ['crc32', 'RP_2G1', 0, 'repaired: '],
       ['off', 'RP_2G1', 1, 'has no copy of 1 dkey that is known to be intact'],
       ['off', 'RP_3G1', 0, 'rewrote 1 dkey on rank'],
       ['off', 'EC_2P1G1', 0, 'recomputed the parity of 1 dkey'],
