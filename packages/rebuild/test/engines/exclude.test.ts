@@ -89,10 +89,10 @@ describe('four engines', () => {
     await expectCopies(objects, [snapshot, NEWEST]);
   }, 180_000);
 
-  it('copy another one where a copy is damaged', async () => {
+  it('copy another one where a copy is damaged, and repair that', async () => {
     for (const { obj, sound } of damaged) {
       const copies = await copiesOf(obj, [NEWEST]);
-      expect(copies.filter((copy) => `${copy}` === `${sound}`)).toHaveLength(2);
+      expect(copies.filter((copy) => `${copy}` === `${sound}`)).toHaveLength(3);
     }
   }, 180_000);
 

@@ -293,7 +293,8 @@ it(
   async () => {
     const { records, rpcs, flushes } = await moveSmallRecords(engines, 10_000, 0);
     expect(records).toBe(10_000);
-    expect((1000 * rpcs) / records).toBeLessThan(3);
+    // Three for the copy, and two for its verification: a page has 512 dkeys with their akeys.
+    expect((1000 * rpcs) / records).toBeLessThan(3 + 2);
     expect((1000 * flushes) / records).toBeLessThan(30);
   },
   LIMIT_MS,
