@@ -252,7 +252,7 @@ describe('objects', () => {
 
 it('daos container check --repair prints why the servers cannot repair an object now', async () => {
   const object = {
-    inspect: () => Promise.resolve({ state: 'inconsistent', detail: 'its replicas differ', repaired: 0 }),
+    inspect: () => Promise.resolve({ state: 'inconsistent' as const, detail: 'its replicas differ', repaired: 0 }),
     repair: () => Promise.reject(new DaosError('BUSY', 'object 1.0 is being rebuilt')),
   };
   const system = fakeSystem({ containers: [{ uuid: CONT_UUID, label: 'c1', type: 'unknown', attrs: new Map(), object }] });
