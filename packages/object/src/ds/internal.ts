@@ -23,3 +23,4 @@ export {
   type VerifiedPage,
   type VerifiedRange,
 } from './verify/verify_group.js';
+export { isDamaged } from './ec/restore/settled.js';
