@@ -1,12 +1,14 @@
-import { IodType, type Epoch, type Iod, type Recx } from '@daos/common';
+import { ChecksumType, IodType, recxChecksums, type Epoch, type Iod, type Recx } from '@daos/common';
 import { seededRandom, type Random } from '@daos/gurt';
 import { byTier, forSeeds, seedsOf } from '@daos/gurt/testing';
+import { MINOR_WRITE } from '@daos/vos/internal';
 
 import { erasureCodeOf } from '../../src/ec/code.js';
 import { splitValues } from '../../src/ec/split.js';
-import { Stripes } from '../../src/ec/stripes.js';
+import { PARITY_INDEX, Stripes } from '../../src/ec/stripes.js';
 import { historyOf } from '../../src/ds/ec/restore/dkey_reader.js';
 import { restoreDkey, restoreObjectMarks } from '../../src/ds/ec/restore/restore.js';
+import { chunksOf } from '../../src/ds/repair/chunks.js';
 import { MemoryShard } from './memory_shard.js';
 
 const SHAPES = [
@@ -124,4 +126,31 @@ describe('a lost shard of an erasure-coded object', () => {
       }
     });
   });
+});
+
+it('a cell that was decoded from damaged data has no sound chunk, also after a further bit has flipped', () => {
+  const shape = { dataCells: 2, parityCells: 1, cellRecords: 16 };
+  const cellAt = (idx: bigint, isDamaged: boolean) => {
+    const [recx, data] = [{ idx, nr: 16n }, seededRandom(Number(isDamaged)).bytes(16)];
+    const checksums = recxChecksums(ChecksumType.CRC32, 8, 1, recx, data)!;
+    const marks = [{ epoch: 1n, updateMinor: MINOR_WRITE, punchMinor: 0 }];
+    const versions = [{ epoch: 1n, minor: MINOR_WRITE, recx, size: 1, data, checksums, isDamaged }];
+    return { object: marks, dkey: marks, akeys: [{ key: Buffer.from('a'), type: IodType.ARRAY, marks, versions }] };
+  };
+  const group = { code: erasureCodeOf(2, 1), stripes: new Stripes(shape) };
+  const rows = restoreDkey(
+    group,
+    0,
+    new Map([
+      [1, cellAt(0n, true)],
+      [2, cellAt(PARITY_INDEX, false)],
+    ]),
+    DKEY,
+  );
+  const [version] = rows.flatMap((row) => (row.kind === 'value' ? [row.version] : []));
+  const flipped = { ...version!, data: version!.data.map((byte, at) => (at === 0 ? byte ^ 1 : byte)) };
+  expect([version!, flipped].map((one) => chunksOf(one).map(({ state }) => state))).toEqual([
+    ['void', 'void'],
+    ['corrupt', 'void'],
+  ]);
 });

@@ -6,6 +6,7 @@ import { partBytes } from '../../ec/parts.js';
 import { PARITY_INDEX } from '../../ec/stripes.js';
 import type { CodedGroup } from '../ec/restore/cells.js';
 import { cutPiece, inBoth, minorOf, outside, sorted, type Piece, type Run } from '../ec/restore/pieces.js';
+import { voidedIfDamaged } from '../repair/chunks.js';
 import type { Fill } from './akey_plan.js';
 import { NO_BYTES, overlaps, uppermost, type Claim } from './members.js';
 import type { ReadClaim } from './sources.js';
@@ -83,5 +84,5 @@ function extentOf(
 ): VosVersion {
   const recx = { idx, nr };
   const checksums = form && size > 0 && recxChecksums(form.type, form.chunkBytes, size, recx, data);
-  return { epoch, minor, recx, size, data, isDamaged, ...(checksums && { checksums }) };
+  return voidedIfDamaged({ epoch, minor, recx, size, data, isDamaged, ...(checksums && { checksums }) });
 }

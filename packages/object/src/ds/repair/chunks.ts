@@ -58,6 +58,12 @@ export function voidChecksum(sum: Uint8Array): Uint8Array {
   return sum.map((byte) => ~byte);
 }
 
+/** For a value whose checksums were just computed. If its bytes come from damaged data, no chunk may ever pass as sound. */
+export function voidedIfDamaged(version: VosVersion): VosVersion {
+  const { isDamaged, checksums } = version;
+  return isDamaged && checksums ? { ...version, checksums: { ...checksums, bytes: voidChecksum(checksums.bytes) } } : version;
+}
+
 function verified(version: VosVersion): Chunk[] {
   const { recx, size, checksums, data, isDamaged } = version;
   const records = recordsOf(version);

@@ -3,6 +3,7 @@ import type { VosVersion } from '@daos/vos';
 
 import { partBytes, partFrom } from '../../../ec/parts.js';
 import { PARITY_INDEX, type Stripes } from '../../../ec/stripes.js';
+import { voidedIfDamaged } from '../../repair/chunks.js';
 import { endOf, holeOf, outside, type Piece, type Run } from './pieces.js';
 import type { Events, SettledAkey, SettledDkey } from './settled.js';
 
@@ -98,7 +99,7 @@ export class Cells {
     const data = partFrom(code, wholeSize, lost, sources);
     const iod = { akey: data.subarray(0, 0), type: IodType.SINGLE, size, recxs: [] };
     const checksums = form && iodChecksums(form.type, form.chunkBytes, iod, data);
-    return { epoch, minor: told.minor, size, wholeSize, data, isDamaged: used !== sound, ...(checksums && { checksums }) };
+    return voidedIfDamaged({ epoch, minor: told.minor, size, wholeSize, data, isDamaged: used !== sound, ...(checksums && { checksums }) });
   }
 
   /** A later single value or punch hides the one of an epoch. */

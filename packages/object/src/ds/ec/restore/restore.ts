@@ -4,6 +4,7 @@ import type { VosHistoryRow, VosMark, VosVersion } from '@daos/vos';
 import { MINOR_PUNCH, MINOR_WRITE } from '@daos/vos/internal';
 
 import { PARITY_INDEX, type Stripes } from '../../../ec/stripes.js';
+import { voidedIfDamaged } from '../../repair/chunks.js';
 import { Cells, type CodedGroup } from './cells.js';
 import { copiesOfCells } from './copies_of_cells.js';
 import { dkeyEvents, unionOfEvents } from './events.js';
@@ -214,6 +215,6 @@ function versionsOf(epoch: Epoch, { pieces, single }: Layer): VosVersion[] {
     const { idx, nr, size, bytes: data, isDamaged, form } = piece;
     const recx = { idx, nr };
     const checksums = form && size > 0 ? recxChecksums(form.type, form.chunkBytes, size, recx, data) : undefined;
-    return { epoch, minor: minorOf(piece), recx, size, data, isDamaged, ...(checksums && { checksums }) };
+    return voidedIfDamaged({ epoch, minor: minorOf(piece), recx, size, data, isDamaged, ...(checksums && { checksums }) });
   });
 }
