@@ -11,6 +11,7 @@ import type { CellPrint, KeyContent } from '../../rpc/verify.js';
 import type { CodedGroup } from '../ec/restore/cells.js';
 import { cutPiece, endOf, wholeCells, type Piece, type Run } from '../ec/restore/pieces.js';
 import { uppermost, type KeyState } from './akey_states.js';
+import { ContentDigest } from './content_digest.js';
 import { signatureOf } from './signature.js';
 import type { ValueReader } from './value_reader.js';
 
@@ -29,8 +30,8 @@ export function lifeOf(states: readonly KeyState[]): number[] {
 
 /** One digest of each view's extents, and of the bytes that are new in it. Epochs are left out, because merged extents have others. */
 export async function replicaContent(states: Iterable<KeyState>, views: readonly Epoch[], reader: ValueReader): Promise<KeyContent> {
-  const digest = createHash('sha256');
-  const take = ({ data }: VosPiece): void => void digest.update(data);
+  const digest = new ContentDigest();
+  const take = ({ data }: VosPiece): void => digest.add(data);
   let [before, isEmpty] = ['', true];
   for (const { view, pieces, single, after } of states) {
     const data = pieces.filter(({ size }) => size > 0);
@@ -39,11 +40,11 @@ export async function replicaContent(states: Iterable<KeyState>, views: readonly
     const isFreshSingle = single !== undefined && single.epoch > after;
     if (shape === before && fresh.length === 0 && !isFreshSingle) continue;
     [before, isEmpty] = [shape, false];
-    digest.update(`${view} ${shape} ${textOf(fresh, 0)};`);
+    digest.add(Buffer.from(`${view} ${shape} ${textOf(fresh, 0)};`));
     if (isFreshSingle) await reader.single(views[view] as Epoch, take);
     else if (data[0]) await reader.array(views[view] as Epoch, fresh, data[0].size, take);
   }
-  return { lanes: [isEmpty ? NOTHING : digest.digest().subarray(0, DIGEST_BYTES)], prints: [] };
+  return { lanes: [isEmpty ? NOTHING : digest.end()], prints: [] };
 }
 
 /**
