@@ -199,8 +199,8 @@ export class Engines {
     return this.engine(rank).xs.onTarget(target, 'probe.containers', this.pool);
   }
 
-  /** The RPCs that a target has sent, and the records that it has flushed to the pool's log. */
-  costs(rank: number, target: number): Promise<{ rpcs: number; flushes: number }> {
+  /** The RPCs that a target has sent, those of them that asked for summaries, and the records that it has flushed to the pool's log. */
+  costs(rank: number, target: number): Promise<{ rpcs: number; summaries: number; flushes: number }> {
     return this.engine(rank).xs.onTarget(target, 'probe.costs', this.pool);
   }
 

@@ -291,10 +291,11 @@ it(
 it(
   'small records move in batches',
   async () => {
-    const { records, rpcs, flushes } = await moveSmallRecords(engines, 10_000, 0);
+    const { records, rpcs, summaries, flushes } = await moveSmallRecords(engines, 10_000, 0);
     expect(records).toBe(10_000);
-    // Three for the copy, and two for its verification: a page has 512 dkeys with their akeys.
-    expect((1000 * rpcs) / records).toBeLessThan(3 + 2);
+    expect((1000 * rpcs) / records).toBeLessThan(3);
+    // A page has 512 dkeys with their akeys, and both sources are asked for it.
+    expect(summaries).toBe(2 * Math.ceil(records / 512));
     expect((1000 * flushes) / records).toBeLessThan(30);
   },
   LIMIT_MS,

@@ -4,6 +4,7 @@ import { EPOCH_MAX, IodType, isDaosError, type Epoch, type UnitOid } from '@daos
 import { dsContShard } from '@daos/container/ds';
 import type { EngineModule } from '@daos/engine';
 import { telemetry } from '@daos/gurt';
+import { OBJ_SUMMARIZE } from '@daos/object/internal';
 import { POOL_CHILDREN, dsPoolChildLookup, type PoolChildren } from '@daos/pool/ds';
 import { vosShardExport, vosShardImport, vosShardObjects, type VosContainer } from '@daos/vos';
 
@@ -63,7 +64,22 @@ export const probeModule: EngineModule = {
       place ??= await children.rewrite(pool, (found) => Promise.resolve(found));
       await children.resume({ pool, places: [place] });
     });
+    let [summaries, held] = [0, Promise.resolve()];
+    let release = (): void => undefined;
+    const call = xs.cart.call.bind(xs.cart);
+    xs.cart.call = (to, rpc, ...rest) => {
+      if (rpc.name !== OBJ_SUMMARIZE.name) return call(to, rpc, ...rest);
+      summaries++;
+      return held.then(() => call(to, rpc, ...rest));
+    };
+    xs.operation('probe.holdSummaries', (holds: boolean) =>
+      holds ? void (held = new Promise((resolve) => (release = resolve))) : release(),
+    );
+    xs.operation('probe.scrubMetrics', (pool: string) =>
+      Object.fromEntries(telemetry.snapshot(`pool/${pool}/scrubber`).map(({ path, value }) => [path.split('/scrubber/')[1], value])),
+    );
     xs.operation('probe.costs', (pool: string) => ({
+      summaries,
       rpcs: telemetry.snapshot('net').find(({ path }) => path.includes('/CM_RPC_SENT/'))?.value,
       flushes: telemetry.snapshot(`pool/${pool}/vos_wal/wal_sz`)[0]?.stats?.sampleSize,
     }));

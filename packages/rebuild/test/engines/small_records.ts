@@ -15,7 +15,10 @@ const DRAINED = 2;
 export interface SmallRecordsCost {
   readonly records: number;
   readonly seconds: number;
+  /** For the copy. */
   readonly rpcs: number;
+  /** RPCs for its verification. */
+  readonly summaries: number;
   readonly flushes: number;
 }
 
@@ -48,5 +51,12 @@ export async function moveSmallRecords(engines: Engines, keys: number, writers: 
   const seconds = (performance.now() - startMs) / 1000;
   const after = await engines.costs(destination, 0);
   await Promise.all(writing);
-  return { records: Number(records), seconds, rpcs: after.rpcs - before.rpcs, flushes: after.flushes - before.flushes };
+  const summaries = after.summaries - before.summaries;
+  return {
+    records: Number(records),
+    seconds,
+    rpcs: after.rpcs - before.rpcs - summaries,
+    summaries,
+    flushes: after.flushes - before.flushes,
+  };
 }
