@@ -222,6 +222,30 @@ it('the last close frees no file whose orphan record is gone', async () => {
   expect(await array.getSize()).toBe(4n);
 });
 
+it.each(['completed', 'aborted'])('a buffered write to a file that a rollback restores waits until that is %s', async (end) => {
+  await using mounted = mount('close');
+  const { vfs, open } = mounted;
+  const { file } = await open('a');
+  await buffering(() => vfs.write(file, Buffer.from('f'), 0n, BUFFERED));
+  let synced: Promise<string> | undefined;
+  await site.using(label, async (owner) => {
+    const { stable } = await beginRewrite(owner, 'before', 'evict');
+    const restoring = await dfsMount(owner);
+    await restoring.writeFile('/a', 'restored');
+    await restoring.umount();
+    const commits = jest.spyOn(container, 'txOpen');
+    let isOver = false;
+    synced = Promise.resolve(vfs.fsync(file))
+      .then(() => 'stored', String)
+      .finally(() => (isOver = true));
+    await until(() => isOver || commits.mock.calls.length >= 3);
+    commits.mockRestore();
+    await (end === 'aborted' ? abortRewrite(owner, stable) : endRewrite(owner));
+  });
+  const wanted = end === 'aborted' ? ['stored', 'food'] : [expect.stringContaining('rolled back'), 'restored'];
+  expect([await synced, await stored('a')]).toEqual(wanted);
+});
+
 it('an aborted rollback costs neither handles, buffered writes, dirty pages nor the space of closed files', async () => {
   await dfs.writeFile('/new', 'data');
   await using plain = await site.pool.contOpen(label, { mode: 'rw' });

@@ -23,7 +23,7 @@ export const SERVER_FAULT = new RegExp(`^(?!${FILE_CALL.source})|${UNAVAILABLE.s
 export const AGENT_FAULT = new RegExp(`${SERVER_FAULT.source}|no daos_agent is listening`);
 /** What the manual says that running clients get. A file or an upload that is being created vanishes, and a directory may return. */
 export const ROLLBACK =
-  /BUSY|STALE|error -116|ENOENT|NO_HDL|evicted|status 503|read-only|rolled back|was discarded|no such file|NoSuchUpload|InvalidPart|rename .*ENOTEMPTY/i;
+  /BUSY|STALE|error -116|ENOENT|NO_HDL|evicted|status 503|read-only|rolled back|no such file|NoSuchUpload|InvalidPart|rename .*ENOTEMPTY/i;
 /** A buffered change reports its error later, and a client takes a moment to notice that a fault has ended. */
 const AFTERMATH_MS = 5000;
 export const CRASH = /SIG(SEGV|ABRT|BUS|ILL|FPE|TRAP)/;

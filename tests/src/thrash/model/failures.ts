@@ -32,10 +32,6 @@ export class Failures {
     private readonly configuration: Configuration,
   ) {}
 
-  get isAny(): boolean {
-    return this.domains.size > 0;
-  }
-
   /** A rank, or the name of a process or disk whose rank is unknown. */
   add(domain: number | string): void {
     const count = this.domains.add(domain).size;

@@ -28,7 +28,7 @@ export const upgrade: Operation = {
     };
     await step.command(UPGRADE);
     // As the manual says, it has to be repeated for a rank that was excluded.
-    if (world.failures.isAny) return;
+    if (/disabled=[1-9]/.test(await world.run('dmg pool query tank'))) return;
     step.afterwards = () => untilUpgraded(world);
     await untilUpgraded(world);
   },
