@@ -1,4 +1,4 @@
-import { createHash, createHmac, timingSafeEqual } from 'node:crypto';
+import { createCipheriv, createHash, createHmac, timingSafeEqual } from 'node:crypto';
 import { EventEmitter } from 'node:events';
 import { constants } from 'node:os';
 import { TLSSocket } from 'node:tls';
@@ -134,7 +134,7 @@ function workerClass({ host, timers }: SimThread): unknown {
 
 function cryptoModule(random: Random): object {
   return {
-    ...{ createHash, createHmac, timingSafeEqual },
+    ...{ createCipheriv, createHash, createHmac, timingSafeEqual },
     randomBytes: (length: number) => random.bytes(length),
     randomFillSync: (into: NodeJS.ArrayBufferView) => {
       new Uint8Array(into.buffer, into.byteOffset, into.byteLength).set(random.bytes(into.byteLength));
