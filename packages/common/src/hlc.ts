@@ -90,6 +90,13 @@ export class Hlc {
     this.step();
   }
 
+  /** Makes later values larger than one of another thread of this process, which has checked its lead already. */
+  catchUp(value: Epoch): void {
+    scratch[0] = value;
+    const [high, low] = [scratchWords[HIGH] as number, scratchWords[LOW] as number];
+    if (hlcWordsAbove(high, low, this.high, this.low)) this.set(high, low);
+  }
+
   /** The wall clock that this one follows, in ms since 1970. */
   nowWallMs(): number {
     return this.nowMs();

@@ -245,6 +245,7 @@ class EngineRun implements RunningEngine {
   private startThread(xs: SystemXstream, start: ThreadStart): Promise<EngineThread> {
     return EngineThread.start(
       start,
+      xs.hlc,
       (to, name, args) => xs.route(to, name, args),
       (error) => this.fail(error),
     );

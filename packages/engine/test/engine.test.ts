@@ -63,6 +63,14 @@ describe('an engine', () => {
     }
   });
 
+  it('carries the HLC in operations between xstreams, and in their replies', async () => {
+    const ticksOf300Ms = 300n * 16_000_000n;
+    const ofTarget = await engine.xs.onTarget<bigint, bigint>(0, 'advanceClock', ticksOf300Ms);
+    const ofSystem = engine.xs.hlc.get();
+    expect(ofSystem).toBeGreaterThan(ofTarget);
+    expect(await engine.xs.onTarget(1, 'advanceClock', 0n)).toBeGreaterThan(ofSystem);
+  });
+
   it('runs operations across xstreams and returns results in target order', async () => {
     expect(await engine.xs.onTargets('times', 7)).toEqual([7, 14]);
     expect(await engine.xs.onTargets('times', 7, [1])).toEqual([14]);

@@ -63,6 +63,7 @@ export const sampleModule: EngineModule = {
   start(xs) {
     const log = ['start'];
     xs.provide(STATE, { log });
+    xs.operation('advanceClock', (ticks: bigint) => xs.hlc.receive(xs.hlc.get() + ticks));
     xs.handle(HELLO, ({ input }) => ({ output: { text: input.text, target: xs.target, rank: xs.engine.rank } }));
     xs.handle(HELLO_BEFORE, ({ input }) => ({ output: { text: `${input.text}, as before` } }));
     xs.handle(OFFER, ({ input }) => ({ output: { where: xs.cart.bulkCreate([Buffer.from(input.text)], 'ro').ref } }));

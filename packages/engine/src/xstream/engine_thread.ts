@@ -1,6 +1,6 @@
 import { Worker, type MessagePort } from 'node:worker_threads';
 
-import { DaosError } from '@daos/common';
+import { DaosError, type Hlc } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
 import { plainError, rebuildError, type PlainError } from './plain_error.js';
@@ -46,11 +46,12 @@ export class EngineThread {
    */
   static async start(
     { name, subject, script, data, ports = [] }: ThreadStart,
+    hlc: Hlc,
     serve: (to: number, name: string, args: unknown) => Promise<unknown>,
     onDeath: (error: Error) => void,
   ): Promise<EngineThread> {
     const worker = new Worker(script, { workerData: data, name, transferList: [...ports] });
-    const thread = new EngineThread(subject, worker, new ThreadLink(worker, serve));
+    const thread = new EngineThread(subject, worker, new ThreadLink(worker, serve, hlc));
     await thread.started();
     worker.on('exit', (code) => thread.onExit(code, onDeath));
     return thread;

@@ -85,10 +85,11 @@ async function main(): Promise<void> {
     const xs: TargetXstream = new TargetXstream(start.target, new EngineFacts(start.constants), clock, cart, offload, load);
     serveLifecycle(xs);
     serveMetrics(xs, FIRST_TARGET_THREAD + start.target);
-    xs.link = new ThreadLink(port, (to, name, args) => {
+    const serve = (to: number, name: string, args: unknown): Promise<unknown> => {
       assert(to === xs.target || to === SYSTEM, `operation for xstream ${to} came to target ${xs.target}`);
       return xs.runHere(name, args);
-    });
+    };
+    xs.link = new ThreadLink(port, serve, hlc);
     clock.hlc.onLead = (leadMs) => void xs.onSystem(CLOCK_LEAD, leadMs).catch(() => undefined);
     await xs.modules.start(xs, modules);
     if (start.cpus) await pin('target', start.cpus);

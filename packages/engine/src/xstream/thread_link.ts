@@ -1,6 +1,6 @@
 import type { MessagePort, Worker } from 'node:worker_threads';
 
-import { DaosError } from '@daos/common';
+import { DaosError, type Epoch, type Hlc } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 
 import { compactViews } from '../compact.js';
@@ -30,7 +30,7 @@ interface ReplyMessage {
   readonly error?: PlainError;
 }
 
-type Message = CallMessage | ReplyMessage;
+type Message = (CallMessage | ReplyMessage) & { readonly hlc?: Epoch | undefined };
 
 interface Pending {
   readonly name: string;
@@ -51,12 +51,17 @@ export class ThreadLink {
   private sweeper: NodeJS.Timeout | undefined;
   private closedBy: DaosError | undefined;
 
-  /** `serve` runs an operation that the other end asks for; `to` is the xstream it is meant for. */
+  /**
+   * `serve` runs an operation that the other end asks for; `to` is the xstream it is meant for. If both ends have an `hlc`, each message
+   * advances the receiver's past the sender's, as an RPC does.
+   */
   constructor(
     private readonly port: Port,
     private readonly serve: (to: number, name: string, args: unknown) => Promise<unknown>,
+    private readonly hlc?: Hlc,
   ) {
     port.on('message', (message) => {
+      if (message.hlc !== undefined) hlc?.catchUp(message.hlc);
       if (message.kind === 'call') void this.onCall(message);
       else this.onReply(message);
     });
@@ -74,7 +79,7 @@ export class ThreadLink {
     }
     const id = this.nextId++;
     return new Promise((resolve, reject) => {
-      this.port.postMessage({ kind: 'call', id, to, name, args: compactViews(args) } satisfies CallMessage);
+      this.post({ kind: 'call', id, to, name, args: compactViews(args) });
       this.pending.set(id, { name, deadlineMs: performance.now() + timeoutMs, timeoutMs, resolve, reject });
       this.sweeper ??= setInterval(() => this.sweep(), SWEEP_MS);
     });
@@ -90,6 +95,10 @@ export class ThreadLink {
     for (const { reject } of waiting) reject(error);
   }
 
+  private post(message: Message): void {
+    this.port.postMessage({ ...message, hlc: this.hlc?.get() } satisfies Message);
+  }
+
   private async onCall({ id, to, name, args }: CallMessage): Promise<void> {
     let reply: ReplyMessage;
     try {
@@ -99,10 +108,10 @@ export class ThreadLink {
       reply = { kind: 'reply', id, error: plainError(error) };
     }
     try {
-      this.port.postMessage(reply);
+      this.post(reply);
     } catch (error) {
       // The result cannot be cloned: a mistake of the operation, which its caller must hear of.
-      this.port.postMessage({ kind: 'reply', id, error: plainError(error) } satisfies ReplyMessage);
+      this.post({ kind: 'reply', id, error: plainError(error) });
     }
   }
 
