@@ -1,4 +1,4 @@
-import { ContProp, DaosError, EPOCH_MAX, poolMapExclude, uuidGenerate, type Uuid } from '@daos/common';
+import { ContProp, DaosError, EPOCH_MAX, Hlc, poolMapExclude, uuidGenerate, type Uuid } from '@daos/common';
 import { ContOpenFlag } from '@daos/container/rpc';
 import { rdbStringKey } from '@daos/rdb';
 
@@ -38,11 +38,18 @@ describe('snapshots', () => {
 
   it('are recorded when every target has ended its writes below them, and not at all when one does not answer', async () => {
     const first = await snap();
-    expect(fixture.targets.snapshotsTaken).toEqual([first]);
+    expect(fixture.targets.snapshotsTaken.at(-1)).toBe(first);
     fixture.targets.failure = new DaosError('TIMEDOUT', 'rank 1 does not answer');
     await expect(snap()).rejects.toMatchObject({ der: 'TIMEDOUT' });
     expect(await contListSnapshots(fixture.service, under)).toEqual([first]);
     expect(await info()).toMatchObject({ snapshotCount: 1, latestSnapshot: first });
+  });
+
+  it("contain the acknowledged writes of a target whose clock is ahead of the leader's", async () => {
+    const written = new Hlc(() => Date.now() + 900).get();
+    // As any reply does.
+    fixture.targets.snapshotTaken = async () => void fixture.hlc.receive(written);
+    expect(await snap()).toBeGreaterThan(written);
   });
 
   it('wait for a rank of which one target is excluded', async () => {
@@ -51,7 +58,7 @@ describe('snapshots', () => {
     const told: number[] = [];
     fixture.targets.snapshotTaken = async (ranks) => void told.push(...ranks);
     await snap();
-    expect(told).toEqual([0]);
+    expect(new Set(told)).toEqual(new Set([0]));
   });
 
   it('are stored with their names, and quotas as numbers, in records that later releases must read', async () => {
@@ -76,7 +83,9 @@ describe('snapshots', () => {
     let settle!: () => void;
     let snapshot!: Promise<bigint>;
     await new Promise<void>((asked) => {
-      fixture.targets.snapshotTaken = () => new Promise((resolve) => ((settle = resolve), asked()));
+      let rounds = 0;
+      // The second round has the snapshot's epoch.
+      fixture.targets.snapshotTaken = () => new Promise((resolve) => (++rounds === 2 ? ((settle = resolve), asked()) : resolve()));
       snapshot = snap();
     });
     return { snapshot, settle };

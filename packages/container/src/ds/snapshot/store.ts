@@ -39,12 +39,18 @@ export function takeSnapshot(service: ContService, container: Uuid, wanted: NewS
     if (name !== undefined) checkName(tx, container, name);
   };
   return service.snapshotLock.write(async () => {
-    const chosen = await pool.read((tx) => {
-      if (op && pool.hasOutcome(tx, op)) return undefined;
-      check(tx);
-      return { epoch: pool.host.hlc.get(), term: pool.leaderTerm, ranks: service.ranks() };
-    });
-    if (chosen) await service.host.snapshotTaken(chosen.ranks, pool.uuid, container, chosen.epoch);
+    const askTargets = async (): Promise<{ epoch: Epoch; term: typeof pool.leaderTerm } | undefined> => {
+      const proposed = await pool.read((tx) => {
+        if (op && pool.hasOutcome(tx, op)) return undefined;
+        check(tx);
+        return { epoch: pool.host.hlc.get(), term: pool.leaderTerm, ranks: service.ranks() };
+      });
+      if (proposed) await service.host.snapshotTaken(proposed.ranks, pool.uuid, container, proposed.epoch);
+      return proposed;
+    };
+    // A target's clock may be ahead of this one. The replies of the first round advance it past every write acknowledged so far.
+    const first = await askTargets();
+    const chosen = first && (await askTargets());
     const record = async (tx: RdbTx): Promise<{ result: Epoch; data: Uint8Array }> => {
       // another leader may have let the targets aggregate past the epoch
       if (chosen?.term !== pool.leaderTerm) throw new DaosError('NOTLEADER', 'the leader changed while the snapshot was taken');
