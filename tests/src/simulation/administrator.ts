@@ -201,12 +201,13 @@ export class Administrator {
     const { health, disabledTargets, disabledRanks, rebuild, transactions } = await this.query();
     await this.interruptRebuild(rebuild?.state === PoolRebuildStatus_State.BUSY);
     await this.undoRemovals(disabledRanks);
+    const texts = health?.problems.map(({ text }) => text) ?? [];
     const isExpected = (text: string): boolean =>
       text.startsWith('warning') ||
       (this.mayHaveLostPlainData && text.startsWith(PLAIN_IS_LOST)) ||
-      (this.isRestored && text.includes(IS_LOST));
+      (this.isRestored && (text.includes(IS_LOST) || isLossInUnclean(text, texts)));
     return [
-      ...(health?.problems.map(({ text }) => text).filter((text) => !isExpected(text)) ?? []),
+      ...texts.filter((text) => !isExpected(text)),
       ...(control.readyRanks().length < servers.length ? ['an engine has not joined'] : []),
       ...(hadCommands || this.pendingCommands > 0 ? ['a command has not returned'] : []),
       ...(disabledTargets > 0 ? [`ranks ${disabledRanks} are disabled`] : []),
@@ -246,6 +247,13 @@ export class Administrator {
     const request = { id: POOL_UUID, svcRanks: control.poolService.ranks, tierBytes, ...fields };
     return this.callRank(ranks[simulation.random.below(ranks.length)] ?? 0, method, [type, request], response);
   }
+}
+
+/** A rebuild records the stripes that a restore could not reconcile. Only an unclean container may have any. */
+function isLossInUnclean(problem: string, problems: readonly string[]): boolean {
+  const label = /^container (\S+) has \d+ objects? with lost data/.exec(problem)?.[1];
+  const unclean = problems.flatMap((text) => new RegExp(`^container (.+) ${IS_LOST}`).exec(text)?.[1]?.split(', ') ?? []);
+  return label !== undefined && unclean.includes(label);
 }
 
 /** Each rank on a host of its own, as `poolMapBuild` takes it. */
