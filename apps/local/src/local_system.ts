@@ -1,9 +1,8 @@
-import { statfsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { isDaosError } from '@daos/common';
 import { formatBytes } from '@daos/control';
-import { PortClaims, errorMessage } from '@daos/gurt';
+import { PortClaims, errorMessage, fileSystemSpaceSync } from '@daos/gurt';
 
 import { ensureCertificates, renewAgedCertificates } from './access/certificates.js';
 import { Relay } from './access/relay.js';
@@ -390,8 +389,7 @@ export class LocalSystem {
 }
 
 function isDiskFull(path: string): boolean {
-  const { bavail, bsize } = statfsSync(path);
-  return bavail * bsize < FREE_BYTES_MIN;
+  return fileSystemSpaceSync(path).freeBytes < FREE_BYTES_MIN;
 }
 
 async function stopOne(process: ManagedProcess | undefined): Promise<boolean> {

@@ -1,6 +1,5 @@
-import { statfsSync } from 'node:fs';
-
 import { formatBytes } from '@daos/control';
+import { fileSystemSpaceSync } from '@daos/gurt';
 
 import type { ServerPlan } from './folder.js';
 
@@ -36,8 +35,7 @@ export const SIZES_DEFAULT: TierSizes = { scmGib: 4, dataGib: 16 };
  * pool of `poolBytes` needs more. Throws when the disk is too small.
  */
 export function planSizes(dir: string, engines: number, present: TierSizes | undefined, poolBytes: bigint | undefined): TierSizes {
-  const { bavail, bsize } = statfsSync(dir);
-  const freeBytes = bavail * bsize;
+  const { freeBytes } = fileSystemSpaceSync(dir);
   const sizes = present ?? defaultSizes(dir, engines, freeBytes);
   const fittingBytes = (sizes.scmGib + sizes.dataGib) * GIB * engines * POOL_SHARE;
   const factor = Number(poolBytes ?? 0n) / fittingBytes;

@@ -1,7 +1,9 @@
 import { randomBytes } from 'node:crypto';
-import { rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { rmSync, writeFileSync } from 'node:fs';
 import { constants } from 'node:os';
 import { dirname, join } from 'node:path';
+
+import { fileSystemSpaceSync } from '@daos/gurt';
 
 import type { DerName } from './der.js';
 import { DaosError } from './error.js';
@@ -96,8 +98,7 @@ function codeOf(error: unknown): string {
 function hasRoom(dir: string): boolean {
   const probe = join(dir, `room-${randomBytes(8).toString('hex')}`);
   try {
-    const { bavail, bsize } = statfsSync(dir);
-    if (bavail * bsize < LEFT_BYTES_MIN) return false;
+    if (fileSystemSpaceSync(dir).freeBytes < LEFT_BYTES_MIN) return false;
     writeFileSync(probe, Buffer.alloc(LEFT_BYTES_MIN), { flag: 'wx' });
     return true;
   } catch (error) {

@@ -1,5 +1,7 @@
 import { constants } from 'node:fs';
-import { open, statfs } from 'node:fs/promises';
+import { open } from 'node:fs/promises';
+
+import { fileSystemSpace } from '@daos/gurt';
 
 import { diskError, isNoRoom } from './disk_error.js';
 
@@ -12,8 +14,8 @@ const O_TMPFILE = 0o20200000;
 /** Why nothing can be stored in a folder, and what to do; undefined when there is room. A quota shows only when something is written. */
 export async function lackOfRoom(folder: string): Promise<string | undefined> {
   try {
-    const { bavail, bsize } = await statfs(folder);
-    if (bavail * bsize < LEFT_BYTES_MIN) throw Object.assign(new Error('full'), { code: 'ENOSPC' });
+    const { freeBytes } = await fileSystemSpace(folder);
+    if (freeBytes < LEFT_BYTES_MIN) throw Object.assign(new Error('full'), { code: 'ENOSPC' });
     const probe = await open(folder, O_TMPFILE | constants.O_RDWR, 0o600);
     try {
       await probe.write(Buffer.alloc(PROBE_BYTES));

@@ -1,5 +1,7 @@
-import { closeSync, existsSync, openSync, readSync, statfsSync } from 'node:fs';
+import { closeSync, existsSync, openSync, readSync } from 'node:fs';
 import { dirname } from 'node:path';
+
+import { fileSystemSpaceSync } from '@daos/gurt';
 
 import { DaosError } from './error.js';
 import { lmdbDamagedPage, lmdbLacksPages } from './lmdb_pages.js';
@@ -61,7 +63,7 @@ export function lmdbFileState(path: string): LmdbFileState {
 /** LMDB counts on the first pages of a new file: without blocks for them the process ends. Look before opening one. DER_NOSPACE. */
 export function lmdbCheckRoom(path: string, bytes = ROOM_BYTES): void {
   if (existsSync(`${path}-lock`)) return;
-  const { bavail, bsize } = statfsSync(dirname(path));
-  if (bavail * bsize < bytes)
-    throw new DaosError('NOSPACE', `the file system of ${path} has ${bavail * bsize} bytes free, but ${bytes} are needed to open it`);
+  const { freeBytes } = fileSystemSpaceSync(dirname(path));
+  if (freeBytes < bytes)
+    throw new DaosError('NOSPACE', `the file system of ${path} has ${freeBytes} bytes free, but ${bytes} are needed to open it`);
 }

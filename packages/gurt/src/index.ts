@@ -21,6 +21,7 @@ export {
 export { fileWriter, type LogWriter } from './log/log_writer.js';
 export { steadyOutput } from './log/steady_output.js';
 export { LOG_FACILITIES, LogLevel, LogMask, logLevelParse } from './log/log_mask.js';
+export { fileSystemSpace, fileSystemSpaceSync, type FileSystemSpace } from './file_system_space.js';
 export { PortClaims, findFreePorts, portsAreFree, type FreePortsOptions } from './free_ports.js';
 export { IntChains, IntMap, intKeyOf, type Chained } from './int_map.js';
 export { parseUnsigned, parseUnsignedBig, unsignedOption } from './text/integer.js';

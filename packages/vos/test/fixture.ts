@@ -1,10 +1,10 @@
-import { statfsSync } from 'node:fs';
 import { cp, mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { BioFile } from '@daos/bio';
 import { IodType, uuidGenerate, type Epoch, type Iod, type Recx, type UnitOid, type Uuid } from '@daos/common';
+import { fileSystemSpaceSync } from '@daos/gurt';
 
 import { vosPoolCreate, vosPoolDestroy, type KeyFlavours, type VosContainer } from '../src/index.js';
 import type { PoolHandle } from '../src/pool.js';
@@ -62,8 +62,8 @@ const MEMORY_BYTES_MIN = 4 * 1024 * MIB;
  */
 export function testRoot(): string {
   try {
-    const { bavail, bsize } = statfsSync(MEMORY_FOLDER);
-    return bavail * bsize >= MEMORY_BYTES_MIN ? MEMORY_FOLDER : tmpdir();
+    const { freeBytes } = fileSystemSpaceSync(MEMORY_FOLDER);
+    return freeBytes >= MEMORY_BYTES_MIN ? MEMORY_FOLDER : tmpdir();
   } catch {
     return tmpdir();
   }

@@ -1,11 +1,11 @@
 import { execFile } from 'node:child_process';
 import { existsSync, readFileSync, readdirSync, realpathSync, statSync } from 'node:fs';
-import { statfs } from 'node:fs/promises';
 import { join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { isUuid } from '@daos/common';
 import { Fault, formatBinaryBytes } from '@daos/control';
+import { fileSystemSpace } from '@daos/gurt';
 import { replaceReserved } from '@daos/native/internal';
 
 import type { DataTier, EngineConfig } from '../config/engine_config.js';
@@ -251,11 +251,11 @@ function dataConfig(
 }
 
 export async function folderCapacity(folder: string, configuredBytes: bigint): Promise<{ totalBytes: bigint; freeBytes: bigint }> {
-  const fs = await statfs(folder, { bigint: true });
-  const size = fs.blocks * fs.bsize;
+  const space = await fileSystemSpace(folder);
+  const size = BigInt(space.totalBytes);
   return {
     totalBytes: configuredBytes === 0n || configuredBytes > size ? size : configuredBytes,
-    freeBytes: fs.bavail * fs.bsize,
+    freeBytes: BigInt(space.freeBytes),
   };
 }
 

@@ -1,9 +1,10 @@
 import { constants, existsSync, lstatSync, statSync } from 'node:fs';
-import { access, lstat, mkdir, readFile, readdir, rm, statfs } from 'node:fs/promises';
+import { access, lstat, mkdir, readFile, readdir, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 import { isPoolDirectory, isUuid } from '@daos/common';
 import { Fault } from '@daos/control';
+import { fileSystemSpace } from '@daos/gurt';
 
 import { FORMER_NAME, hasFormerSuperblock, hasSuperblock } from './superblock.js';
 
@@ -140,8 +141,7 @@ export function notFormattable(path: string, why: string, resolution: string): F
 }
 
 export async function freeBytesAt(path: string): Promise<bigint> {
-  const { bavail, bsize } = await statfs(path, { bigint: true });
-  return bavail * bsize;
+  return BigInt((await fileSystemSpace(path)).freeBytes);
 }
 
 /** A format creates the blob stores before the superblock. A store with a pool has a subdirectory. */

@@ -1,7 +1,8 @@
 import { closeSync, constants as flags, fstatSync, openSync } from 'node:fs';
-import { statfs } from 'node:fs/promises';
 import { constants } from 'node:os';
 import { dirname } from 'node:path';
+
+import { fileSystemSpace } from '@daos/gurt';
 
 import { addon } from '../addon.js';
 import { fileAllocate } from './file_io.js';
@@ -79,8 +80,8 @@ export class GrowthReserve {
 
   /** Where nothing can be set aside: whether there is enough now. */
   private async lookForRoom(): Promise<Error | undefined> {
-    const { bavail, bsize } = await statfs(dirname(this.path));
-    if (bavail * bsize >= this.bytes) return undefined;
-    return Object.assign(new Error(`ENOSPC: only ${bavail * bsize} bytes are free`), { code: 'ENOSPC', errno: -ENOSPC });
+    const { freeBytes } = await fileSystemSpace(dirname(this.path));
+    if (freeBytes >= this.bytes) return undefined;
+    return Object.assign(new Error(`ENOSPC: only ${freeBytes} bytes are free`), { code: 'ENOSPC', errno: -ENOSPC });
   }
 }

@@ -1,4 +1,3 @@
-import { statfsSync } from 'node:fs';
 import { mkdtemp, rm } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -8,7 +7,7 @@ import { DaosError, Hlc, uuidGenerate } from '@daos/common';
 import type { DsContHandle } from '@daos/container/ds';
 import { Dtx, type DtxHost, type DtxParticipant, type DtxPlace, type DtxShard } from '@daos/dtx/ds';
 import type { Xstream } from '@daos/engine';
-import { systemClock } from '@daos/gurt';
+import { fileSystemSpaceSync, systemClock } from '@daos/gurt';
 import { vosDtxActive, vosPoolCreate, vosPoolOpen, type VosContainer, type VosPool } from '@daos/vos';
 
 import { serveEncoding } from '../../src/ds/ec/encode/serve.js';
@@ -205,8 +204,8 @@ const MEMORY_BYTES_MIN = 4 * 1024 * MIB;
 /** In memory, when there is plenty: nobody waits for a disk. */
 function testRoot(): string {
   try {
-    const { bavail, bsize } = statfsSync(MEMORY_FOLDER);
-    if (bavail * bsize >= MEMORY_BYTES_MIN) return MEMORY_FOLDER;
+    const { freeBytes } = fileSystemSpaceSync(MEMORY_FOLDER);
+    if (freeBytes >= MEMORY_BYTES_MIN) return MEMORY_FOLDER;
   } catch {
     // other systems have no such folder
   }

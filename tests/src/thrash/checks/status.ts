@@ -1,7 +1,6 @@
 // Compares `daos_local status` with what the thrasher has done to the disks.
-import { statfsSync } from 'node:fs';
 
-import { errorMessage } from '@daos/gurt';
+import { errorMessage, fileSystemSpaceSync } from '@daos/gurt';
 
 import type { LocalStatus } from '../../local/local_service.js';
 import { Violation } from '../model/violation.js';
@@ -22,10 +21,8 @@ export function statusText({ code, state, disks, failures_tolerated: tolerated, 
 export async function checkAllReported({ host }: World): Promise<void> {
   const status = await host.service.status();
   const isRight = ({ path }: Bay): boolean => {
-    const [disk, { bavail, blocks, bsize }] = [status.disks.find((one) => one.path === path), statfsSync(path)];
-    return (
-      disk?.state === 'ok' && disk.total_bytes === blocks * bsize && Math.abs(Number(disk.free_bytes) - bavail * bsize) < FREE_BYTES_SLACK
-    );
+    const [disk, { freeBytes, totalBytes }] = [status.disks.find((one) => one.path === path), fileSystemSpaceSync(path)];
+    return disk?.state === 'ok' && disk.total_bytes === totalBytes && Math.abs(Number(disk.free_bytes) - freeBytes) < FREE_BYTES_SLACK;
   };
   const isWhole = status.code === 0 && status.failures_tolerated === 1 && status.next === null;
   if (!isWhole || status.disks.length !== host.bays.length || !host.bays.every(isRight))

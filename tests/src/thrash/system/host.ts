@@ -1,5 +1,7 @@
 import { execFileSync, spawnSync } from 'node:child_process';
-import { readFileSync, readdirSync, realpathSync, statfsSync } from 'node:fs';
+import { readFileSync, readdirSync, realpathSync } from 'node:fs';
+
+import { fileSystemSpaceSync } from '@daos/gurt';
 
 const GIB = 2 ** 30;
 /** What a local system demands. */
@@ -7,8 +9,7 @@ const GIB_PER_RANK = 4;
 
 /** A full host would look like a fault of the product. */
 export function requireSpace(dir: string, ranks: number): void {
-  const { bavail, bsize } = statfsSync(dir);
-  const [free, needed] = [(bavail * bsize) / GIB, ranks * GIB_PER_RANK];
+  const [free, needed] = [fileSystemSpaceSync(dir).freeBytes / GIB, ranks * GIB_PER_RANK];
   if (free < needed)
     throw new Error(`${dir} has ${free.toFixed(1)} GiB free, but ranks=${ranks} needs ${needed}: free some, or set TMPDIR`);
 }

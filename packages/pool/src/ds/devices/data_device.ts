@@ -1,5 +1,5 @@
 import { constants, existsSync } from 'node:fs';
-import { open, rm, statfs } from 'node:fs/promises';
+import { open, rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { deviceFolderFormat, deviceFolderRead } from '@daos/bio';
@@ -14,6 +14,7 @@ import {
   type DeviceSpace,
 } from '@daos/bio/internal';
 import { DaosError, uuidGenerate, type Uuid } from '@daos/common';
+import { fileSystemSpace } from '@daos/gurt';
 
 /** A device that has been found, of either class. */
 export interface DataDevice {
@@ -49,7 +50,7 @@ export function directorySlot(path: string, isDirect: boolean): DeviceSlot {
     howToErase: `delete the file "device" and the pools' directories in ${path}`,
     claim: async () => (isDirect ? checkDirectIo(path) : undefined),
     release: async () => undefined,
-    space: () => directorySpace(path),
+    space: () => fileSystemSpace(path),
     probe: (pool) => probeDirectory(join(path, pool)),
   });
   const find = (): Promise<DataDevice> => deviceFolderRead(path).then(device);
@@ -114,11 +115,6 @@ class BlockDevice implements DataDevice {
   async probe(): Promise<void> {
     if ((await this.claimed?.readLabel())?.uuid !== this.uuid) throw new DaosError('NVME_IO', `${this.path} has lost its label`);
   }
-}
-
-export async function directorySpace(path: string): Promise<DeviceSpace> {
-  const { blocks, bavail, bsize } = await statfs(path);
-  return { totalBytes: blocks * bsize, freeBytes: bavail * bsize };
 }
 
 export async function probeDirectory(directory: string): Promise<void> {

@@ -6,10 +6,9 @@ import type { DeviceSpace } from '@daos/bio/internal';
 import { messageCodec, f, type MessageOf } from '@daos/cart';
 import { DaosError, diskError, isPoolDirectory, isUuid, type Uuid } from '@daos/common';
 import type { EngineInfo } from '@daos/engine';
-import { syncFolder } from '@daos/gurt';
+import { fileSystemSpace, syncFolder } from '@daos/gurt';
 import { replaceReserved, reserveReplacement } from '@daos/native/internal';
 
-import { directorySpace } from '../devices/data_device.js';
 import { DataDevices } from '../devices/data_devices.js';
 
 /** Pools that are being made; a leftover is of a creation cut short. */
@@ -123,7 +122,7 @@ export class PoolStorage {
     const { devices } = this;
     const { storageDir, dataDir, dataTier, targetCount } = this.engine;
     if (nvmeBytes > 0 || !devices.isFixed) devices.checkWorking(this.workingTargets.length > 0 ? this.workingTargets : this.targets);
-    checkFree(storageDir, await directorySpace(storageDir), scmBytes + ((dataDir ?? dataTier) ? 0 : nvmeBytes), pool);
+    checkFree(storageDir, await fileSystemSpace(storageDir), scmBytes + ((dataDir ?? dataTier) ? 0 : nvmeBytes), pool);
     for (const directory of this.dataDirectories()) {
       await mkdir(join(directory, pool), { recursive: true });
     }

@@ -1,7 +1,7 @@
-import { open, rm, stat, statfs } from 'node:fs/promises';
+import { open, rm, stat } from 'node:fs/promises';
 import { dirname } from 'node:path';
 
-import { getLogger } from '@daos/gurt';
+import { fileSystemSpace, getLogger } from '@daos/gurt';
 
 import { copyUnchanged } from '../integrity/index_copy.js';
 import type { LastingStore } from '../lasting_store.js';
@@ -76,8 +76,8 @@ export class Compactor {
       const usedBytes = usedBytesOf(this.store);
       const { size } = await stat(this.path);
       if (size < 2 * usedBytes + this.tuning.slackBytes) return;
-      const { bavail, bsize } = await statfs(dirname(this.path));
-      if (bavail * bsize < usedBytes + FREE_BYTES_MIN) throw new Error('the file system has no room for a copy');
+      const { freeBytes } = await fileSystemSpace(dirname(this.path));
+      if (freeBytes < usedBytes + FREE_BYTES_MIN) throw new Error('the file system has no room for a copy');
       await this.writeCopy(signal);
       await this.adoptCopy(signal);
       this.delayMs = this.tuning.delayMs;

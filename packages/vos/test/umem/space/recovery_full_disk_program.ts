@@ -1,10 +1,11 @@
 // Run by recovery_full_disk.test.ts where the temporary folder is a small file system of its own. Prints what became of an index whose log
 // does not fit into it any more.
-import { cpSync, rmSync, statfsSync, writeFileSync } from 'node:fs';
+import { cpSync, rmSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
 import { isDaosError } from '@daos/common';
+import { fileSystemSpaceSync } from '@daos/gurt';
 
 import { LmdbUmem } from '../../../src/umem/lmdb_umem.js';
 import type { UmemOptions } from '../../../src/umem/umem_options.js';
@@ -47,8 +48,8 @@ await umem.durable();
 const left = join(dir, 'left');
 for (const name of ['index', 'log.0', 'log.1']) cpSync(join(dir, name), join(left, name));
 await umem.close();
-const { bavail, bsize } = statfsSync(dir);
-writeFileSync(ballast, Buffer.alloc(bavail * bsize - LEFT_BYTES));
+const { freeBytes } = fileSystemSpaceSync(dir);
+writeFileSync(ballast, Buffer.alloc(freeBytes - LEFT_BYTES));
 let refusal = 'none';
 try {
   await LmdbUmem.open(pathsIn(left), USABLE_BYTES, OPTIONS);
