@@ -17,8 +17,8 @@ export interface MountEntry {
 }
 
 /** The mounts of this process's namespace. Reading them sends no request to any file system. */
-export function mountTable(): MountEntry[] {
-  return readFileSync('/proc/self/mountinfo', 'utf8')
+export function mountTable(path = '/proc/self/mountinfo'): MountEntry[] {
+  return readFileSync(path, 'utf8')
     .split('\n')
     .map((line) => {
       // white space and backslashes are escaped in octal

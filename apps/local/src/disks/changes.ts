@@ -8,11 +8,12 @@ import { formatBytes } from '@daos/control';
 
 import { POOL_LABEL } from '../storage/defaults.js';
 import { checkMounted } from './assembly.js';
+import { sharingDevices } from './devices.js';
 import { replaceCommand, type DiskServers } from './disk_servers.js';
 import { lockDisk, type DiskSet } from './disk_set.js';
 import { DISKS_MAX, ENGINE_NAME, REPLACED_NAME } from './label.js';
 import { REPLICAS_MAX, hasDiverged, hasQuorum, isMirror, isUnfinished, resumedFrom } from './membership.js';
-import { absentMount, checkDistinct, isSame, sharingDevices, spaceOf } from './paths.js';
+import { absentMount, checkDistinct, isSame, spaceOf } from './paths.js';
 import { probe, writeProblem } from './probe.js';
 import type { DiskPool } from './ranks.js';
 import { isServing } from './report.js';

@@ -1,10 +1,11 @@
 // How disks become servers, and a size becomes a pool.
-import { existsSync, statSync } from 'node:fs';
+import { existsSync } from 'node:fs';
 import { join } from 'node:path';
 
 import { formatBytes } from '@daos/control';
 
 import { POOL_SHARE, rankTierBytes, type TierBytes } from '../sizes.js';
+import { sharingSpace } from './devices.js';
 import { ENGINE_NAME, type Membership } from './label.js';
 import { spaceOf } from './paths.js';
 import type { DiskRecord } from './record.js';
@@ -52,8 +53,8 @@ export function diskTierBytes(capacity: bigint, { members, targets, erasureCode 
 
 /** The tiers of a new pool; by default, most of the smallest disk. Throws if they do not fit. */
 export function firstTierBytes(capacity: bigint | undefined, membership: Membership, paths: readonly string[]): TierBytes {
-  const shareOf = (path: string): number =>
-    (spaceOf(path)?.freeBytes ?? 0) / paths.filter((other) => statSync(other).dev === statSync(path).dev).length;
+  const groups = sharingSpace(paths);
+  const shareOf = (path: string): number => (spaceOf(path)?.freeBytes ?? 0) / (groups.find((group) => group.includes(path))?.length ?? 1);
   const smallest = paths.reduce((least, path) => (shareOf(path) < shareOf(least) ? path : least));
   const freeBytes = Math.floor(shareOf(smallest));
   const tiers = diskTierBytes(capacity ?? largestCapacity(freeBytes * POOL_SHARE, membership), membership);

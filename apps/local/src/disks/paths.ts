@@ -1,13 +1,10 @@
 // The directories that are given as disks, and their file systems.
-import { readFileSync, realpathSync, statSync, statfsSync } from 'node:fs';
+import { readFileSync, realpathSync, statSync } from 'node:fs';
 import { relative } from 'node:path';
 
-import type { Place } from './record.js';
+import { fileSystemSpaceSync, type FileSystemSpace } from '@daos/gurt';
 
-export interface Space {
-  readonly freeBytes: number;
-  readonly totalBytes: number;
-}
+import type { Place } from './record.js';
 
 /** Throws if two of `paths` overlap, or one of them contains the system's directory. */
 export function checkDistinct(paths: readonly string[], dir: string): void {
@@ -29,17 +26,8 @@ export function isSame(path: string, other: string): boolean {
   return identityOf(path) === identityOf(other);
 }
 
-/** The groups of `paths` that fail together: on one file system, or on partitions of one device. */
-export function sharingDevices(paths: readonly string[]): string[][] {
-  const devices = paths.map((path) => orElse(path, () => deviceOf(path)));
-  return [...new Set(devices)].map((device) => paths.filter((_, index) => devices[index] === device)).filter(({ length }) => length > 1);
-}
-
-export function spaceOf(path: string): Space | undefined {
-  return orElse(undefined, () => {
-    const { bavail, blocks, bsize } = statfsSync(path);
-    return { freeBytes: bavail * bsize, totalBytes: blocks * bsize };
-  });
+export function spaceOf(path: string): FileSystemSpace | undefined {
+  return orElse(undefined, () => fileSystemSpaceSync(path));
 }
 
 export function placeOf(path: string): Place {
@@ -59,17 +47,11 @@ function innermost(table: string, path: string): string {
     .reduce((longest, point) => (point.length > longest.length && startsWith(real, point) ? point : longest), '/');
 }
 
-function deviceOf(path: string): string {
-  const { dev } = statSync(path, { bigint: true });
-  const entry = `/sys/dev/block/${(dev >> 8n) & 0xfffn}:${(dev & 0xffn) | ((dev >> 12n) & 0xfff00n)}`;
-  return statSync(`${entry}/partition`, { throwIfNoEntry: false }) ? realpathSync.native(`${entry}/..`) : entry;
-}
-
 function isWithin(path: string, outer: string): boolean {
   return startsWith(realPathOf(path), realPathOf(outer));
 }
 
-function startsWith(path: string, outer: string): boolean {
+export function startsWith(path: string, outer: string): boolean {
   return relative(outer, path).split('/')[0] !== '..';
 }
 
@@ -78,7 +60,7 @@ function realPathOf(path: string): string {
 }
 
 /** A disk can be missing, or fail any call. */
-function orElse<T>(fallback: T, read: () => T): T {
+export function orElse<T>(fallback: T, read: () => T): T {
   try {
     return read();
   } catch {
