@@ -16,6 +16,8 @@ export interface ControlClientOptions {
   readonly timing?: Timing;
   readonly component?: Component;
   readonly signal?: AbortSignal;
+  /** More servers to ask when the configured ones cannot be reached. */
+  readonly knownHosts?: () => readonly string[];
 }
 
 /** Options of every control function. */
@@ -33,6 +35,9 @@ export class ControlClient implements Disposable {
   readonly transport: RpcTransport;
   private readonly timing: Timing;
   private readonly signal: AbortSignal | undefined;
+  private readonly knownHosts: () => readonly string[];
+  /** The replicas that the last redirection named. */
+  private namedHosts: readonly string[] = [];
 
   constructor(
     readonly config: ControlConfig,
@@ -41,6 +46,7 @@ export class ControlClient implements Disposable {
     this.transport = options.transport ?? new GrpcTransport(config.transport_config, options.component ?? 'admin');
     this.timing = options.timing ?? SYSTEM_TIMING;
     this.signal = options.signal;
+    this.knownHosts = options.knownHosts ?? (() => []);
   }
 
   /** System name as requests carry it. */
@@ -56,6 +62,8 @@ export class ControlClient implements Disposable {
       {
         transport: this.transport,
         hosts: resolveHosts(this.config.hostlist, this.config.port),
+        otherHosts: () => [...this.namedHosts, ...this.knownHosts()],
+        onRedirect: (hosts) => (this.namedHosts = hosts),
         controlPort: this.config.port,
         timing: this.timing,
         signal: signal ?? this.signal,

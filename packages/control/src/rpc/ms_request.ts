@@ -46,6 +46,10 @@ export interface MsContext {
   readonly transport: RpcTransport;
   /** Servers of the configuration, with ports. */
   readonly hosts: readonly string[];
+  /** Servers to ask when those cannot be reached: replicas can move to servers that the configuration does not name. */
+  readonly otherHosts?: () => readonly string[];
+  /** A reply has named these replicas. */
+  readonly onRedirect?: (hosts: readonly string[]) => void;
   readonly controlPort: number;
   readonly timing: Timing;
   readonly signal?: AbortSignal | undefined;
@@ -76,7 +80,8 @@ export function hasSentence(error: unknown, sentence: string): boolean {
 
 /** Runs one request: finds the leader, follows redirections, retries what may pass, keeps to the deadline. */
 export async function invokeMs<Req, Resp>(context: MsContext, request: MsRequest<Req, Resp>): Promise<Resp> {
-  const start = pickHosts(context);
+  let start = pickHosts(context, context.hosts);
+  const unreachable = new Set<string>();
   const timeoutMs = request.timeoutMs ?? MS_TIMEOUT_MS_DEFAULT;
   const deadlineMs = context.timing.nowMs() + timeoutMs;
   const triesMax = request.triesMax ?? Number.POSITIVE_INFINITY;
@@ -92,6 +97,7 @@ export async function invokeMs<Req, Resp>(context: MsContext, request: MsRequest
     last = outcome.error;
     const accepted = request.acceptError?.(last, attempt);
     if (accepted !== undefined) return accepted;
+    if (sameHosts(hosts, start) && isUnreachable(last)) start = nextStart(context, start, unreachable);
     const next = isHintStale ? start : nextHosts(context, request, last, attempt, start, hosts);
     if (!next) throw last;
     hosts = next;
@@ -105,9 +111,23 @@ export async function invokeMs<Req, Resp>(context: MsContext, request: MsRequest
   throw faultRpcTimeout(request.name, formatDuration(timeoutMs));
 }
 
+/** After `start` could not be reached: servers that were not tried yet. When there are none, a further round begins with the same. */
+function nextStart(context: MsContext, start: readonly string[], unreachable: Set<string>): readonly string[] {
+  for (const host of start) unreachable.add(host);
+  const known = new Set([...context.hosts, ...withPorts(context, context.otherHosts?.() ?? [], [])]);
+  const untried = [...known].filter((host) => !unreachable.has(host));
+  if (untried.length > 0) return pickHosts(context, untried);
+  unreachable.clear();
+  return start;
+}
+
+function isUnreachable(error: unknown): boolean {
+  return isFault(error, ...CONNECTION_FAULTS) || error instanceof CallTimeoutError;
+}
+
 /** At most five different servers, at random: no server is everybody's first. */
-function pickHosts(context: MsContext): readonly string[] {
-  const left = [...context.hosts];
+function pickHosts(context: MsContext, hosts: readonly string[]): readonly string[] {
+  const left = [...hosts];
   const picked: string[] = [];
   while (left.length > 0 && picked.length < HOSTS_ASKED_MAX) {
     picked.push(...left.splice(Math.floor(context.timing.random() * left.length), 1));
@@ -131,6 +151,10 @@ async function askAll<Req, Resp>(
   const results = await settledOrEnough(calls);
   enough.abort(new Error('another server has responded'));
   context.signal?.throwIfAborted();
+  for (const result of results) {
+    const error: unknown = result.status === 'rejected' && result.reason;
+    if (error instanceof NotLeaderError || error instanceof NotReplicaError) context.onRedirect?.(error.replicas);
+  }
   const outcome = pickOutcome(results);
   if (request.atMostOnce && 'error' in outcome) {
     // A follower's redirection must not hide that the leader may have executed the request.
@@ -177,7 +201,7 @@ function pickOutcome<Resp>(results: readonly PromiseSettledResult<Resp>[]): Outc
     if (result.status === 'fulfilled') {
       const version = (result.value as { dataVersion?: bigint }).dataVersion ?? 0n;
       if (!best || version > best.version) best = { response: result.value, version };
-    } else if (isFault(result.reason, ...CONNECTION_FAULTS) || result.reason instanceof CallTimeoutError) {
+    } else if (isUnreachable(result.reason)) {
       unreachable = result.reason;
     } else if (worthOf(result.reason) >= worthOf(answered)) answered = result.reason;
   }
