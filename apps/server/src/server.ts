@@ -122,7 +122,7 @@ export class DaosServer {
     this.transport = new GrpcTransport(config.transport, 'server');
     this.client = new ControlClient(
       { name: config.systemName, port: config.port, hostlist: [...config.replicas], transport_config: config.transport, path: undefined },
-      { transport: this.transport },
+      { transport: this.transport, knownHosts: () => this.ms.replicas },
     );
     this.events = new EventHub(log);
     const { resources, notices } = planResources(config.engines, cgroupLimits());
@@ -142,12 +142,14 @@ export class DaosServer {
       this.addresses.add(host);
     this.ms = new ManagementService({
       replicas: config.replicas,
+      voterTarget: config.voterTarget,
       ownAddress: own.address,
       ownReplica: own.replica,
       sys: versionedSystemName(config.systemName),
       log,
       transport: this.transport,
       idleUuids: () => new Set(this.harness.instances.flatMap(({ state, uuid }) => (state === 'Ready' ? [] : (uuid ?? [])))),
+      engineUuids: () => this.harness.instances.flatMap(({ rank, uuid }) => (rank === undefined ? [] : (uuid ?? []))),
       hasPools: () => this.harness.instances.some(({ storage }) => storage.formatNeed() === 'none' && storage.hasPools()),
       groupSender: async (update) => (await this.harness.readyClient()).groupUpdate(update),
       onStepUp: () => {
@@ -187,7 +189,8 @@ export class DaosServer {
   /** Starts everything and returns; engines go on starting. Throws a fault or error of one clear line. */
   static async start(config: ServerConfig, log: ControlLog, options: ServerOptions = {}): Promise<DaosServer> {
     const socketPath = prepareSocketDir(config.socketDir);
-    const own = await awaitOwnAddress(() => findOwnAddress(config.listenHost, config.port, config.replicas, options), log, options.signal);
+    const finding = { ...options, mayVote: config.voterTarget !== undefined };
+    const own = await awaitOwnAddress(() => findOwnAddress(config.listenHost, config.port, config.replicas, finding), log, options.signal);
     const lock = await ServerLock.take(config.socketDir, (pid) => {
       log.notice(`daos_server process ${pid} was killed but is still blocked on disk I/O; waiting for it to exit`);
     });

@@ -108,6 +108,7 @@ export {
 } from './api/pool_ranks.js';
 export { systemRetire } from './api/system_retire.js';
 export { poolResize, type PoolResizeParams } from './api/pool_resize.js';
+export { systemRecover, type SystemRecoverParams } from './api/system_recover.js';
 export { FAULT_ROLLED_BACK, databaseAcceptRollback, poolAcceptRollback, type AcceptRollbackOptions } from './api/rollback.js';
 export { poolDeleteAcl, poolGetAcl, poolOverwriteAcl, poolUpdateAcl } from './api/pool_acl.js';
 export { containerSetOwner } from './api/container.js';

@@ -153,6 +153,15 @@ export const SYSTEM_GROUP: CliGroup = {
       ],
     },
     {
+      name: 'recover',
+      description: 'resume from the surviving servers after the loss of a quorum, or readmit ranks that return; safe to repeat',
+      options: [
+        { flags: '--dry-run', description: 'show what would be lost, and change nothing' },
+        { flags: '--force', description: 'resume even if data with redundancy, or a whole pool, is lost' },
+      ],
+      run: async (context) => (await import('./recover.js')).run(context),
+    },
+    {
       name: 'reintegrate',
       aliases: ['reint'],
       description: 'reintegrate ranks into all pools',

@@ -94,6 +94,11 @@ export const serverSchema = z.strictObject({
   ...engineFabric,
   name: z.string().refine(isSystemName, SYSTEM_NAME_RULE).default('daos_server'),
   mgmt_svc_replicas: z.array(z.string()).optional(),
+  /** Not of DAOS: any server may hold a replica of the system database, and so many of them vote. */
+  mgmt_svc_voters: whole
+    .min(1)
+    .refine((count) => count % 2 === 1, 'expected an odd number')
+    .optional(),
   access_points: z.array(z.string()).optional(),
   port: port.default(10001),
   control_iface: z.string().default(''),

@@ -47,6 +47,13 @@ export interface ConfigOverrides {
   readonly faultPath?: string;
 }
 
+/** How many replicas of the system database should vote. */
+export interface VoterTarget {
+  readonly count: number;
+  /** `mirror_services`: two servers both vote. */
+  readonly mirrors: boolean;
+}
+
 /** The completed and validated configuration of one server. */
 export interface ServerConfig {
   /** The file it came from. */
@@ -57,8 +64,10 @@ export interface ServerConfig {
   readonly listenHost: string;
   /** Empty when the control port is not bound to an interface. */
   readonly controlInterface: string;
-  /** `host:port` of every management service replica. */
+  /** `host:port` of every management service replica; with `voterTarget`, of the servers to ask first. */
   readonly replicas: readonly string[];
+  /** `mgmt_svc_voters`: the replicas follow the members. */
+  readonly voterTarget: VoterTarget | undefined;
   readonly transport: TransportSection;
   readonly socketDir: string;
   /** Port of the metrics' HTTP endpoint; 0: there is none. */
@@ -130,7 +139,9 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
   if (file.transport_config.secure_fabric && file.transport_config.allow_insecure) {
     throw faultInsufficient('secure_fabric needs certificates, and allow_insecure turns them off');
   }
-  if (!(file.mirror_services && replicas.length === 2)) checkReplicaCount(replicas, notices);
+  const voterTarget = file.mgmt_svc_voters === undefined ? undefined : { count: file.mgmt_svc_voters, mirrors: file.mirror_services };
+  if (replicas.length === 0) throw faultBadReplicas('it is empty');
+  if (!voterTarget && !(file.mirror_services && replicas.length === 2)) checkReplicaCount(replicas, notices);
   const [provider] = [file.provider, ...file.engines.map((engine) => engine.provider)].filter(Boolean);
   if (provider === undefined) throw faultNoProvider();
   if (file.telemetry_port < 0 || file.telemetry_port > PORT_MAX) throw faultBadTelemetryPort();
@@ -152,6 +163,7 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
     listenHost: listenHost(file.control_iface, replicas),
     controlInterface: file.control_iface,
     replicas,
+    voterTarget,
     transport: file.transport_config,
     socketDir: file.socket_dir,
     telemetryPort: file.telemetry_port,
@@ -205,7 +217,6 @@ function completeReplicas(hosts: readonly string[], port: number): string[] {
 }
 
 function checkReplicaCount(replicas: readonly string[], notices: string[]): void {
-  if (replicas.length === 0) throw faultBadReplicas('it is empty');
   if (replicas.length % 2 === 0) throw faultEvenReplicas();
   if (replicas.length > 1) return;
   notices.push('Configuration includes only one MS replica. This provides no redundancy in the event of a MS replica failure.');

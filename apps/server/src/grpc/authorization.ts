@@ -24,12 +24,14 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/ctl.CtlSvc/HostActivity': ADMIN,
   '/ctl.CtlSvc/CartCtl': ADMIN,
   '/ctl.CtlSvc/DatabaseRollback': ADMIN,
+  '/ctl.CtlSvc/StorageSurvey': SERVER,
   '/ctl.CtlSvc/EngineRollback': SERVER,
   '/ctl.CtlSvc/CheckEngineRepair': SERVER,
   '/mgmt.MgmtSvc/Join': SERVER,
   '/mgmt.MgmtSvc/FabricSecret': SERVER,
   '/mgmt.MgmtSvc/ClusterEvent': SERVER,
-  '/mgmt.MgmtSvc/LeaderQuery': ADMIN,
+  // An agent follows replicas that move.
+  '/mgmt.MgmtSvc/LeaderQuery': ADMIN_AGENT,
   '/mgmt.MgmtSvc/PoolCreate': ADMIN,
   '/mgmt.MgmtSvc/PoolDestroy': ADMIN,
   '/mgmt.MgmtSvc/PoolEvict': ADMIN_AGENT,
@@ -67,6 +69,7 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/mgmt.MgmtSvc/SystemDrain': ADMIN,
   '/mgmt.MgmtSvc/SystemRebuildManage': ADMIN,
   '/mgmt.MgmtSvc/SystemSelfHealEval': ADMIN,
+  '/mgmt.MgmtSvc/SystemRecover': ADMIN,
   // The leader passes it on to the other replicas.
   '/mgmt.MgmtSvc/SystemErase': ADMIN_SERVER,
   '/mgmt.MgmtSvc/SystemCleanup': ADMIN_AGENT,

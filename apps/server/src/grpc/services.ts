@@ -26,6 +26,7 @@ import {
   PoolScrubReq,
   PoolScrubResp,
 } from '@daos/proto/mgmt/pool';
+import type { StorageSurveyReq } from '@daos/proto/mgmt/recover';
 import type { DatabaseRollbackReq, PoolRollbackReq } from '@daos/proto/mgmt/rollback';
 import {
   DaosResp,
@@ -73,6 +74,7 @@ import { queryPool } from '../mgmt/pools/query.js';
 import { poolRankHandlers } from '../mgmt/pools/ranks.js';
 import { resizePool } from '../mgmt/pools/resize.js';
 import { engineRollback, poolRollback } from '../mgmt/pools/rollback.js';
+import { storageSurvey } from '../mgmt/recover/survey.js';
 import { evalPoolSelfHeal, evalSystemSelfHeal } from '../mgmt/self_heal.js';
 import { cleanUpMachine } from '../mgmt/system_cleanup.js';
 import { excludeRanks, startSystem, stopSystem } from '../mgmt/system_control.js';
@@ -106,6 +108,7 @@ export function ctlHandlers(context: ServerContext, ranks: LocalRankHandler): Ha
     cartCtl: async (request: CartCtlReq) => cartCtl(context, request),
     hostActivity: async (request: HostActivityReq) => hostActivity(context, request),
     databaseRollback: async (request: DatabaseRollbackReq) => context.ms.acceptRollback(request),
+    storageSurvey: async (request: StorageSurveyReq) => storageSurvey(context, request),
     engineRollback: async (request: PoolRollbackReq, { signal }) => engineRollback(context, request, signal),
     prepShutdownRanks: rankOperation('PrepShutdownRanks'),
     stopRanks: rankOperation('StopRanks'),

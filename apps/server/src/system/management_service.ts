@@ -6,6 +6,7 @@ import type { DatabaseRollbackResp } from '@daos/proto/mgmt/rollback';
 import { JoinResp_State, type JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 
+import type { VoterTarget } from '../config/server_config.js';
 import { faultDatabaseRolledBack } from '../faults.js';
 import type { JoinOutcome } from '../harness/instance.js';
 import { ReplicaHost } from '../replica/replica_host.js';
@@ -25,6 +26,7 @@ const UNFORMATTED = `${Sentinel.UNINITIALIZED}; if it has run before, check that
 export interface ManagementServiceOptions {
   /** `host:port` of all replicas. */
   readonly replicas: readonly string[];
+  readonly voterTarget?: VoterTarget | undefined;
   /** Which of them this server is; undefined: none. */
   readonly ownReplica: string | undefined;
   /** This server's own control address, `ip:port`. */
@@ -35,6 +37,8 @@ export interface ManagementServiceOptions {
   readonly transport: RpcTransport;
   /** UUIDs of this host's engines that do not run, as far as their storage is formatted. */
   readonly idleUuids: () => ReadonlySet<string>;
+  /** UUIDs of this host's engines that have a rank. */
+  readonly engineUuids?: () => readonly string[];
   /** Whether the storage of this host holds pools. */
   readonly hasPools: () => boolean;
   readonly groupSender: GroupSender;

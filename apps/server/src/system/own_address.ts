@@ -27,6 +27,8 @@ export interface OwnAddressOptions {
   readonly hostName?: string | undefined;
   /** What this process found before its address changed. It keeps that role, whatever DNS says. */
   readonly former?: OwnAddress;
+  /** It may get a replica although it is not listed, so it needs an address that others can call. */
+  readonly mayVote?: boolean;
   /** IPv4 addresses of a name, lowest first; none when it cannot be resolved. */
   readonly resolve?: (host: string) => Promise<readonly string[]>;
 }
@@ -39,7 +41,7 @@ export async function findOwnAddress(
   listenHost: string,
   port: number,
   replicas: readonly string[],
-  { hostName, former, resolve = resolveHost }: OwnAddressOptions = {},
+  { hostName, former, mayVote = false, resolve = resolveHost }: OwnAddressOptions = {},
 ): Promise<OwnAddress> {
   const candidates = replicas.filter((replica) => replica.endsWith(`:${port}`));
   const named = candidates.filter((replica) =>
@@ -58,7 +60,8 @@ export async function findOwnAddress(
     const address = isLoopback(found) && !isLocalSystem ? (externalAddress() ?? found) : found;
     return { address: `${address}:${port}`, replica, unresolved: [] };
   }
-  return { address: `${listenHost}:${port}`, replica: undefined, unresolved };
+  const host = mayVote && listenHost === ANY_HOST ? (externalAddress() ?? LOOPBACK) : listenHost;
+  return { address: `${host}:${port}`, replica: undefined, unresolved };
 }
 
 /** Repeats `find` while a name that does not resolve may be this server's. After a minute the server counts as no replica. */

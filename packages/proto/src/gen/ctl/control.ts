@@ -3,6 +3,7 @@
 
 /* eslint-disable */
 import type { handleUnaryCall, UntypedServiceImplementation } from "@grpc/grpc-js";
+import { StorageSurveyReq, StorageSurveyResp } from "../mgmt/recover.js";
 import { DatabaseRollbackReq, DatabaseRollbackResp, PoolRollbackReq, PoolRollbackResp } from "../mgmt/rollback.js";
 import { HostActivityReq, HostActivityResp } from "./activity.js";
 import { CartCtlReq, CartCtlResp } from "./cart_ctl.js";
@@ -184,6 +185,15 @@ export const CtlSvcService = {
       Buffer.from(DatabaseRollbackResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): DatabaseRollbackResp => DatabaseRollbackResp.decode(value),
   },
+  storageSurvey: {
+    path: "/ctl.CtlSvc/StorageSurvey" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: StorageSurveyReq): Buffer => Buffer.from(StorageSurveyReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): StorageSurveyReq => StorageSurveyReq.decode(value),
+    responseSerialize: (value: StorageSurveyResp): Buffer => Buffer.from(StorageSurveyResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): StorageSurveyResp => StorageSurveyResp.decode(value),
+  },
   engineRollback: {
     path: "/ctl.CtlSvc/EngineRollback" as const,
     requestStream: false as const,
@@ -214,5 +224,6 @@ export interface CtlSvcServer extends UntypedServiceImplementation {
   hostActivity: handleUnaryCall<HostActivityReq, HostActivityResp>;
   cartCtl: handleUnaryCall<CartCtlReq, CartCtlResp>;
   databaseRollback: handleUnaryCall<DatabaseRollbackReq, DatabaseRollbackResp>;
+  storageSurvey: handleUnaryCall<StorageSurveyReq, StorageSurveyResp>;
   engineRollback: handleUnaryCall<PoolRollbackReq, PoolRollbackResp>;
 }

@@ -60,6 +60,7 @@ import {
   PoolSetPropResp,
   PoolUpgradeReq,
 } from "./pool.js";
+import { SystemRecoverReq, SystemRecoverResp } from "./recover.js";
 import { SystemRetireReq, SystemRetireResp } from "./retire.js";
 import { PoolRollbackReq, PoolRollbackResp } from "./rollback.js";
 import {
@@ -450,6 +451,15 @@ export const MgmtSvcService = {
     responseSerialize: (value: DaosResp): Buffer => Buffer.from(DaosResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
+  systemRecover: {
+    path: "/mgmt.MgmtSvc/SystemRecover" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SystemRecoverReq): Buffer => Buffer.from(SystemRecoverReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SystemRecoverReq => SystemRecoverReq.decode(value),
+    responseSerialize: (value: SystemRecoverResp): Buffer => Buffer.from(SystemRecoverResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SystemRecoverResp => SystemRecoverResp.decode(value),
+  },
   systemErase: {
     path: "/mgmt.MgmtSvc/SystemErase" as const,
     requestStream: false as const,
@@ -653,6 +663,7 @@ export interface MgmtSvcServer extends UntypedServiceImplementation {
   systemDrain: handleUnaryCall<SystemDrainReq, SystemDrainResp>;
   systemRebuildManage: handleUnaryCall<SystemRebuildManageReq, SystemRebuildManageResp>;
   systemSelfHealEval: handleUnaryCall<SystemSelfHealEvalReq, DaosResp>;
+  systemRecover: handleUnaryCall<SystemRecoverReq, SystemRecoverResp>;
   systemErase: handleUnaryCall<SystemEraseReq, SystemEraseResp>;
   systemCleanup: handleUnaryCall<SystemCleanupReq, SystemCleanupResp>;
   systemCheckEnable: handleUnaryCall<CheckEnableReq, DaosResp>;
