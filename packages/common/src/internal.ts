@@ -6,7 +6,8 @@ export { ClassTooWide } from './object/object_id_generate.js';
 export { PoolFeatures, featuresOf, needsLevel } from './deprecated.js';
 export { OFFLINE_UPGRADE, PREVIOUS_VERSION, engineTooOldError, isUnknownRpc, olderServerError, orEarlier } from './previous_release.js';
 export { hedged, type HedgeRules } from './hedged.js';
-export { isExcluded, isInService, isReturning, isServing } from './pool_map/target_status.js';
+export { ancestorsOf, successionBegin, successionFinish, successionRevert } from './pool_map/pool_map_succession.js';
+export { isExcluded, isInService, isReplaced, isReturning, isServing } from './pool_map/target_status.js';
 export { isExtraProperty, isQuotaProperty } from './property/container_property.js';
 
 /** Stands for the host of a rank whose address is not known. It is never dialed, and for older clients the kernel refuses it. */

@@ -52,7 +52,7 @@ export function layoutRequest(map: PoolMap, oid: ObjectId, options: PlaceOptions
     throw new DaosError('INVAL', `object layout version ${layoutVersion} is not supported (supported: 1, 2)`);
   }
   const faultLevel = map.faultLevel(options.faultLevel || ComponentType.NODE);
-  const domainCount = map.domainsOf(faultLevel).length;
+  const domainCount = map.placeCount(faultLevel);
   const found = objectIdClass(oid);
   const size = layoutSize(found, oid, domainCount, map.targets.length, sharesTargets);
   const affinity = options.pda ? perfDomains(map, oid, size, domainCount, layoutVersion, options) : NO_AFFINITY;

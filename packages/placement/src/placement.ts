@@ -8,6 +8,7 @@ import {
   type ObjectId,
   type PoolMap,
 } from '@daos/common';
+import { successionFinish } from '@daos/common/internal';
 import { LruMap, assert } from '@daos/gurt';
 
 import { LayoutBuilder, type BuiltLayout } from './layout_builder.js';
@@ -167,13 +168,20 @@ export class Placement implements PlacementMap {
     const { faultLevel, layoutVersion, version } = request;
     const key = mode + 4 * (faultLevel + 256 * (layoutVersion + 4 * version));
     if (this.recent?.key !== key) this.recent = { key, builder: this.builderOf(key, request, mode) };
-    return this.recent.builder.build(request, group);
+    const { builder } = this.recent;
+    return builder.view.map === this.map ? builder.build(request, group) : buildOnOtherMap(builder, this.map, request, group);
   }
 
   private builderOf(key: number, { faultLevel, layoutVersion, version }: LayoutRequest, mode: LayoutMode): LayoutBuilder {
     let builder = this.builders.get(key);
     if (!builder) {
-      builder = new LayoutBuilder(new MapView(this.map, faultLevel, mode, version), layoutVersion);
+      const { map } = this;
+      const successor = map.succession && map.rankDomain(map.succession.successor);
+      const isSucceeded = successor !== undefined && mode === LayoutMode.POST && successor.inOutVersion <= version;
+      builder = new LayoutBuilder(
+        new MapView(isSucceeded ? successionFinish(map, map.version) : map, faultLevel, mode, version),
+        layoutVersion,
+      );
       this.builders.set(key, builder);
     }
     return builder;
@@ -234,6 +242,15 @@ export class Placement implements PlacementMap {
  */
 export function poolPlacement(map: PoolMap): Placement {
   return new Placement(map, { sharesTargets: true });
+}
+
+/** The builder's map has the same targets as `map`, in other positions. */
+function buildOnOtherMap(builder: LayoutBuilder, map: PoolMap, request: LayoutRequest, group: number): BuiltLayout {
+  const moved = (position: number, from: PoolMap, to: PoolMap): number => to.targetById(from.targets[position]?.id ?? -1)?.position ?? -1;
+  const other = builder.view.map;
+  const built = builder.build({ ...request, firstTarget: moved(request.firstTarget, map, other) }, group);
+  for (let shard = 0; shard < built.count; shard++) built.positions[shard] = moved(built.positions[shard] ?? -1, other, map);
+  return built;
 }
 
 function modeOf({ mode, readOnly }: PlaceOptions): LayoutMode {

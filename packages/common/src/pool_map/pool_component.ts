@@ -36,6 +36,10 @@ export const ComponentFlag = {
   DOWN2OUT: 1,
   /** Reintegrated before its exclusion was finished. */
   DOWN2UP: 2,
+  /** Not in DAOS, of a rank: it is being filled to take the place of the one in its field `rank`. */
+  SUCCESSOR: 4,
+  /** Not in DAOS, of a domain: it is no place for shards. A rank that was replaced or has not succeeded, or a domain that holds such. */
+  SURPLUS: 8,
 } as const;
 
 const STATUS_NAMES: Readonly<Record<number, string>> = {

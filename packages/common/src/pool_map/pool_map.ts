@@ -1,7 +1,15 @@
 import { DaosError } from '../error.js';
-import { COMPONENT_BYTES, ComponentStatus, ComponentType, componentRead, componentWrite, type PoolComponent } from './pool_component.js';
+import {
+  COMPONENT_BYTES,
+  ComponentFlag,
+  ComponentStatus,
+  ComponentType,
+  componentRead,
+  componentWrite,
+  type PoolComponent,
+} from './pool_component.js';
 import { invalidMap, poolTree, type PoolDomain, type PoolTarget } from './pool_map_tree.js';
-import { isInService, isServing } from './target_status.js';
+import { isInService, isServing, isSurplus } from './target_status.js';
 
 export type { PoolDomain, PoolTarget } from './pool_map_tree.js';
 
@@ -18,6 +26,9 @@ const NO_DOMAINS: readonly PoolDomain[] = [];
  * so that the targets of any domain are one slice.
  */
 export class PoolMap {
+  /** The rank that is being replaced, and the one that is being filled for that: see `pool_map_succession.ts`. */
+  readonly #succession: { readonly rank: number; readonly successor: number } | undefined;
+  readonly #surplus: readonly PoolDomain[];
   /** Targets whose place is not their id: those behind others that were added in between. */
   private readonly displaced = new Map<number, PoolTarget>();
   private readonly rankDomains = new Map<number, PoolDomain>();
@@ -33,6 +44,9 @@ export class PoolMap {
   ) {
     for (const target of targets) if (target.id !== target.position) this.displaced.set(target.id, target);
     for (const domain of domains) if (domain.type === ComponentType.RANK) this.rankDomains.set(domain.id, domain);
+    const successor = domains.find(({ type, flags }) => type === ComponentType.RANK && flags === ComponentFlag.SUCCESSOR);
+    this.#succession = successor && { rank: successor.rank, successor: successor.id };
+    this.#surplus = domains.filter(isSurplus);
     for (let start = 0; start < domains.length;) {
       const type = domains[start]?.type ?? 0;
       let end = start;
@@ -103,6 +117,16 @@ export class PoolMap {
     return [...this.domains.slice(1), ...this.targets];
   }
 
+  get succession(): { readonly rank: number; readonly successor: number } | undefined {
+    return this.#succession;
+  }
+
+  /** `past` also after one that was reverted. */
+  get replacement(): 'running' | 'past' | undefined {
+    if (this.#surplus.length === 0) return undefined;
+    return this.#succession ? 'running' : 'past';
+  }
+
   get root(): PoolDomain {
     const root = this.domains[0];
     if (!root) throw invalidMap('no root');
@@ -133,6 +157,11 @@ export class PoolMap {
   /** Domains of one layer, in order; empty when the map has no such layer. */
   domainsOf(type: number): readonly PoolDomain[] {
     return this.layers.get(type) ?? NO_DOMAINS;
+  }
+
+  /** The domains of a layer, without those that replacements have added. */
+  placeCount(type: number): number {
+    return this.#surplus.reduce((count, domain) => count - Number(domain.type === type), this.domainsOf(type).length);
   }
 
   /** Layer that a redundancy level names: itself when present, else ranks. */
@@ -207,7 +236,8 @@ export class PoolMap {
   space(level: number): { readonly domainCount: number; readonly targetCount: number; readonly drainingCount?: number } {
     let space = this.#spaces.get(level);
     if (!space) {
-      const domainCount = this.domainsOf(this.faultLevel(level)).filter((domain) => domain.status !== ComponentStatus.NEW).length;
+      const counts = (domain: PoolDomain): boolean => domain.status !== ComponentStatus.NEW && !isSurplus(domain);
+      const domainCount = this.domainsOf(this.faultLevel(level)).filter(counts).length;
       const drainingCount = this.targetsByStatus(ComponentStatus.DRAIN).length;
       this.#spaces.set(
         level,

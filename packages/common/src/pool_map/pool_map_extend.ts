@@ -2,6 +2,7 @@ import { DaosError } from '../error.js';
 import { ComponentStatus, ComponentType, componentStatusName, type PoolComponent } from './pool_component.js';
 import { PoolMap } from './pool_map.js';
 import { domainTreeParse, rankLeaves, type DomainTree, type PoolMapBuildParams } from './pool_map_build.js';
+import { isSurplus } from './target_status.js';
 
 export interface MapExtension {
   readonly map: PoolMap;
@@ -33,19 +34,29 @@ export function poolMapExtend(map: PoolMap, params: PoolMapBuildParams): MapExte
   if (version <= map.version) {
     throw new DaosError('NO_PERM', `pool map version ${map.version} cannot become ${version}: the version must increase`);
   }
+  if (map.succession) throw new DaosError('BUSY', `rank ${map.succession.rank} is being replaced: extend the pool afterwards`);
+  const surplus = ranks.find((rank) => isSurplus(map.rankDomain(rank) ?? { flags: 0 }));
+  if (surplus !== undefined)
+    throw new DaosError('INVAL', `rank ${surplus} has taken part in a replacement: format it again, and add the new rank`);
   const leaf = rankLeaves(ranks, params.targetsPerRank);
   const tree = params.faultDomains
     ? domainTreeParse(params.faultDomains, ranks.length, leaf)
     : [{ ...onlyNode(map), children: ranks.map(leaf) }];
   if (ranks.every((rank) => map.rankDomain(rank))) return unfinished(map, ranks);
-  const growth = new Growth(map, version);
-  growth.merge(tree);
-  const grown = growth.finish();
+  checkAttachable(map, tree);
+  const grown = poolMapGrow(map, tree, version);
   return { map: grown, newTargets: newTargetsOf(grown, ranks) };
 }
 
+/** Adds what the tree has and the map has not, in state NEW. */
+export function poolMapGrow(map: PoolMap, tree: readonly DomainTree[], version: number): PoolMap {
+  const growth = new Growth(map, version);
+  growth.merge(tree);
+  return growth.finish();
+}
+
 function onlyNode(map: PoolMap): Omit<DomainTree, 'children'> {
-  const [node, ...others] = map.domainsOf(ComponentType.NODE);
+  const [node, ...others] = map.domainsOf(ComponentType.NODE).filter((domain) => !isSurplus(domain));
   if (!node || others.length > 0 || node.parent !== 0) {
     throw new DaosError('INVAL', 'extending a pool with several fault domains requires the fault domains of the new ranks');
   }
@@ -97,7 +108,7 @@ class Growth {
         if (found && found.parent !== parent) {
           throw new DaosError('INVAL', `domain ${domain.id} of layer ${domain.type} has a different position in the pool map`);
         }
-        const here = found ? attachable(found.domain) : this.add(domain, parent);
+        const here = found?.domain ?? this.add(domain, parent);
         for (const child of domain.children) next.push({ domain: child, parent: here });
       }
       layer = next;
@@ -117,7 +128,9 @@ class Growth {
       childCount: isRank ? domain.targetCount : domain.children.length,
     };
     const added: Growing = { component, children: [], targets: [] };
-    (parent?.children ?? this.roots).push(added);
+    const siblings = parent?.children ?? this.roots;
+    // Surplus domains stay last, where placement does not count them.
+    siblings.splice(siblings.findLastIndex((one) => !isSurplus(one.component)) + 1, 0, added);
     this.known.set(keyOf(domain.type, domain.id), { domain: added, parent });
     if (isRank) this.added.push(added);
     return added;
@@ -146,13 +159,13 @@ class Growth {
   }
 }
 
-/** The domain, which new children may join. */
-function attachable(domain: Growing): Growing {
-  const { type, id, status } = domain.component;
-  if (type !== ComponentType.RANK && (status & (UPIN | UP | DOWN)) === 0) {
-    throw new DaosError('INVAL', `domain ${id} of layer ${type} is ${componentStatusName(status)}: nothing can be added to it`);
+function checkAttachable(map: PoolMap, tree: readonly DomainTree[]): void {
+  for (const { type, id, children } of tree) {
+    const status = map.domainsOf(type).find((domain) => domain.id === id)?.status ?? UPIN;
+    if (type !== ComponentType.RANK && (status & (UPIN | UP | DOWN)) === 0)
+      throw new DaosError('INVAL', `domain ${id} of layer ${type} is ${componentStatusName(status)}: nothing can be added to it`);
+    checkAttachable(map, children);
   }
-  return domain;
 }
 
 function keyOf(type: number, id: number): string {

@@ -1,6 +1,7 @@
 import { DaosError } from '../error.js';
 import { ComponentFlag, ComponentStatus, ComponentType, componentStatusName, type PoolComponent } from './pool_component.js';
 import { PoolMap } from './pool_map.js';
+import { successionFinish, successionRevert } from './pool_map_succession.js';
 
 /** What can happen to targets of a pool; the numbers are DAOS's. */
 export const MapOp = {
@@ -60,13 +61,13 @@ class Draft {
     return this.map.domains[domain]?.parent ?? -1;
   }
 
-  /** True when every child of a domain is DOWN or DOWNOUT, but for targets that have never joined. */
+  /** True when every child of a domain is DOWN or DOWNOUT, but for targets and ranks that have never joined, or were replaced. */
   allChildrenDown(position: number): boolean {
     const domain = this.map.domains[position];
     if (!domain) return false;
     const children = domain.type === ComponentType.RANK ? this.targets : this.domains;
     const slice = children.slice(domain.childStart, domain.childStart + domain.childCount);
-    return slice.every((child) => (child.status & (DOWN | DOWNOUT)) !== 0 || (child.type === ComponentType.TARGET && child.status === NEW));
+    return slice.every((child) => (child.status & (DOWN | DOWNOUT)) !== 0 || (child.type <= ComponentType.RANK && child.status === NEW));
   }
 }
 
@@ -79,11 +80,27 @@ function plain(component: PoolComponent): MutableComponent {
  * Applies an operation to targets, each change at a version of its own, and to the domains above that follow. Targets
  * for which the operation means nothing are left alone. `excludeRank`: a failure was detected, so that ranks go down
  * with their targets; the operation then also applies to the ranks of targets that it leaves alone.
+ * The targets of a successor change together (`pool_map_succession.ts`).
  * Throws DER_NONEXIST for an unknown target, DER_BUSY or DER_NOSYS for one in the wrong state; then nothing changes.
  */
 export function poolMapUpdate(map: PoolMap, op: MapOp, targetIds: readonly number[], options: { excludeRank?: boolean } = {}): MapUpdate {
+  const { succession } = map;
+  const own = new Set(succession && map.targetsOfRank(succession.successor).map(({ id }) => id));
+  const others = targetIds.filter((id) => !own.has(id));
+  const update = changeTargets(map, op, others, options.excludeRank === true);
+  if (!succession) return update;
+  const named = new Set(targetIds.filter((id) => own.has(id))).size;
+  if (named > 0 && op === MapOp.DRAIN) throw new DaosError('BUSY', `rank ${succession.successor} is still being filled`);
+  const isFinished = named === own.size && (op === MapOp.FINISH_REBUILD || op === MapOp.ADD_IN);
+  const isReverted =
+    (named > 0 && (op === MapOp.REVERT_REBUILD || op === MapOp.EXCLUDE)) ||
+    map.targetsOfRank(succession.rank).some(({ id, status }) => update.map.targetById(id)?.status !== status);
+  const next = isFinished ? successionFinish(update.map) : isReverted ? successionRevert(update.map) : undefined;
+  return next ? { map: next, changedVersion: next.version } : update;
+}
+
+function changeTargets(map: PoolMap, op: MapOp, targetIds: readonly number[], excludeRank: boolean): MapUpdate {
   const draft = new Draft(map);
-  const excludeRank = options.excludeRank === true;
   for (const id of targetIds) {
     const position = map.targetById(id)?.position;
     const target = position === undefined ? undefined : draft.targets[position];
