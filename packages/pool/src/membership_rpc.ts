@@ -1,4 +1,4 @@
-import { f } from '@daos/cart';
+import { defineRpc, f } from '@daos/cart';
 
 import { defineServiceRpc } from './service_rpc.js';
 
@@ -165,6 +165,29 @@ export const POOL_RETIRE = defineServiceRpc({
   callers: 'servers',
   request: { ranks: f.array(f.u32), isDryRun: f.bool },
   reply: { obstacle: f.str },
+});
+/** What a caller of `POOL_REPLACE` wants, beside the state. */
+export const ReplaceAction = { QUERY: 0, ADVANCE: 1, BEGIN: 2, REVERT: 3 } as const;
+/**
+ * One idempotent step in giving the place of one of `ranks` to `successor`; `ds/membership/succession.ts` describes the fields. BEGIN needs
+ * the pool's storage on the successor.
+ */
+export const POOL_REPLACE = defineServiceRpc({
+  ...pool,
+  name: 'POOL_REPLACE',
+  index: 131,
+  callers: 'servers',
+  request: { action: f.u32, ranks: f.array(f.u32), successor: f.u32, neighbors: f.array(f.array(f.u32)), force: f.bool },
+  reply: { state: f.str, detail: f.str, objects: f.u64, totalObjects: f.u64, bytes: f.u64 },
+});
+/** Engines before 0.8.0 do not know it, nor the layouts during a replacement. */
+export const POOL_TGT_SUCCESSION = defineRpc({
+  ...pool,
+  name: 'POOL_TGT_SUCCESSION',
+  index: 132,
+  callers: 'servers',
+  request: {},
+  reply: { targetCount: f.u32 },
 });
 /** See `PoolHealth`. */
 export const POOL_QUERY_HEALTH = defineServiceRpc({

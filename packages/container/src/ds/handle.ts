@@ -1,4 +1,4 @@
-import type { Epoch, Uuid } from '@daos/common';
+import type { Epoch, Uuid, PoolMap } from '@daos/common';
 import type { VosObjects } from '@daos/vos';
 
 import type { ContChecksum } from '../types.js';
@@ -17,6 +17,8 @@ export interface DsContHandle {
   readonly isRefused: boolean;
   /** Nothing is written to the pool for now (`reintegration:no_data_sync`). */
   readonly isPoolReadOnly: boolean;
+  /** Of the map `poolMapVersion`. */
+  readonly replacement?: PoolMap['replacement'];
   /** Another handle's rewrite: this one reads its snapshot in place of the present, gets no leases and writes nothing. */
   readonly frozenBy?: Rewrite | undefined;
   readonly standing?: Standing;

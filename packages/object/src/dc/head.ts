@@ -1,7 +1,7 @@
 import { uuidGenerate, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import type { DcCont } from '@daos/container/dc';
 
-import type { ObjHead } from '../rpc.js';
+import { ObjFlag, type ObjHead } from '../rpc.js';
 
 /** Who modifies: each attachment to a system, as each has a clock of its own, and two clocks may show the same. */
 const clientIds = new WeakMap<DcCont['pool']['system'], Uuid>();
@@ -33,7 +33,7 @@ export function requestHead(cont: DcCont, dtiClient: Uuid, oid: ObjectId, mapVer
     handle: cont.handle,
     container: cont.uuid,
     mapVersion,
-    flags: parts.flags,
+    flags: cont.pool.map.replacement ? parts.flags | ObjFlag.KNOWS_SUCCESSOR : parts.flags,
     dtiClient,
     dtiHlc: parts.dtiHlc,
     oid,

@@ -7,7 +7,8 @@ import { POOL_SYSTEM } from './system.js';
 
 export { deviceUnder, faultyDevicesOf } from './faults/faulty_devices.js';
 export { DISK_FULL } from './faults/target_report.js';
-export { dsPoolSvcMap, dsPoolSvcOmit } from './membership/client.js';
+export { ReplaceAction } from '../membership_rpc.js';
+export { dsPoolSvcMap, dsPoolSvcOmit, dsPoolSvcReplace } from './membership/client.js';
 export { checkHasPlaces } from './membership/map_plan.js';
 export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';

@@ -11,7 +11,7 @@ import { dsSecValidateCredential } from '@daos/security/ds';
 import { POOL_TGT_QUERY } from '../rpc.js';
 import type { RankWatch } from './faults/rank_watch.js';
 import { POOL_PROP_KEY, poolPropValue } from './iv/prop_class.js';
-import { engineLevel } from './level/engines.js';
+import { engineLevel, engineTargetCount } from './level/engines.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, systemSelfHealParse, type SystemSelfHeal } from './membership/system_policy.js';
 import { pushMapTo, type MapDelta } from './service/map_transfer.js';
 import type { PoolServiceHost } from './service/pool_service.js';
@@ -42,6 +42,10 @@ export class EngineServiceHost implements PoolServiceHost {
 
   watch(pool: Uuid): RankWatch {
     return this.system.watch(pool);
+  }
+
+  targetCountOf(rank: number): Promise<number | undefined> {
+    return engineTargetCount(this.system.caller, rank);
   }
 
   engineLevel(rank: number): Promise<number> {

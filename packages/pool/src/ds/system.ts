@@ -291,7 +291,7 @@ export class PoolSystem {
     this.pools.set(pool, { ...known, map, record });
     this.searches.delete(pool);
     known.iv.update({ ...record, map });
-    await this.xs.onTargets(ChildOp.MAP_VERSION, { pool, mapVersion: record.mapVersion });
+    await this.xs.onTargets(ChildOp.MAP_VERSION, { pool, mapVersion: record.mapVersion, replacement: map.replacement });
     known.lease.mapAdopted(record.mapVersion);
     if (!known.record) this.fetchProps(pool, known.iv);
   }
@@ -331,8 +331,8 @@ export class PoolSystem {
     const places = this.places((target) => this.storage.shard(pool, target));
     const withdrawn = this.storage.targets.filter((target) => this.storage.devices.isWithdrawn(target));
     await this.xs.onTargets(ChildOp.SUSPEND, pool, withdrawn);
-    await this.xs.onTargets(ChildOp.START, { pool, places, mapVersion: record?.mapVersion ?? 0 });
     const map = record && PoolMap.decode(record.map, record.mapVersion);
+    await this.xs.onTargets(ChildOp.START, { pool, places, mapVersion: map?.version ?? 0, replacement: map?.replacement });
     const iv = new PoolIv(
       this.xs,
       pool,

@@ -86,6 +86,10 @@ export class TargetHandle implements DsContHandle {
     return this.child.props.isReadOnly;
   }
 
+  get replacement(): DsContHandle['replacement'] {
+    return this.child.replacement;
+  }
+
   get isRefused(): boolean {
     return this.open.health.isUnclean && !this.grant.isForced;
   }

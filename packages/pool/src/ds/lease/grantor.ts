@@ -1,4 +1,5 @@
 import { ComponentStatus, type Epoch, type PoolMap, type PoolTarget } from '@daos/common';
+import { isReplaced } from '@daos/common/internal';
 import { assert } from '@daos/gurt';
 
 import type { LeaseGrant, LeaseRenewal, RankReport } from '../../lease_rpc.js';
@@ -104,7 +105,7 @@ export function configurationOf(replicas: LeaseGrant['replicas']): string {
 
 /** The first map version in which a target serves nothing. Drains set no flags, and serve to their end. */
 function leftAt({ status, flags, failSeq, inOutVersion }: PoolTarget): number {
-  if (status === NEW) return 0;
+  if (status === NEW) return isReplaced({ status, failSeq }) ? failSeq : 0;
   if (status === DOWN) return failSeq;
   if (status === DOWNOUT) return flags === 0 ? Math.max(failSeq, inOutVersion) : failSeq;
   return Infinity;

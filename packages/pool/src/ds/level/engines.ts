@@ -1,6 +1,6 @@
 // The feature levels that a pool's engines support.
 import { TAG_SYSTEM, type RpcCaller } from '@daos/cart';
-import { isDaosError } from '@daos/common';
+import { DaosError, isDaosError } from '@daos/common';
 import {
   FEATURE_LEVEL,
   RECORDED_LEVEL_MIN,
@@ -11,6 +11,7 @@ import {
 } from '@daos/common/internal';
 
 import { POOL_TGT_LEVEL } from '../../level_rpc.js';
+import { POOL_TGT_SUCCESSION } from '../../membership_rpc.js';
 import { BoundsState } from '../service/layout.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolSystem } from '../system.js';
@@ -39,6 +40,34 @@ export async function checkEngines({ host }: PoolService, ranks: readonly number
 /** For ranks that join or return, before any data is copied to them. */
 export async function checkJoining(service: PoolService, ranks: readonly number[]): Promise<void> {
   await checkEngines(service, ranks, RECORDED_LEVEL_MIN, `add targets to pool ${service.uuid}`);
+  const refusal = service.map.succession && (await successionRefusal(service, ranks));
+  if (refusal !== undefined) throw new DaosError('NOTSUPPORTED', refusal);
+}
+
+/** Undefined for an engine before 0.8.0. */
+export function engineTargetCount(caller: RpcCaller, rank: number): Promise<number | undefined> {
+  const asking = caller.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_SUCCESSION, {}, { timeoutMs: TIMEOUT_MS });
+  return orEarlier(
+    asking.then(({ output }) => output.targetCount),
+    () => undefined,
+  );
+}
+
+/** Why these engines cannot take part in a replacement. The successor needs `targetCount` targets. */
+export async function successionRefusal(
+  { host }: PoolService,
+  ranks: readonly number[],
+  targetCount?: number,
+  successor?: number,
+): Promise<string | undefined> {
+  if (!host.targetCountOf) return undefined;
+  const counts = await Promise.all(ranks.map(async (rank) => host.targetCountOf?.(rank)));
+  const older = ranks.filter((_, i) => counts[i] === undefined);
+  if (older.length > 0) return `rank ${older.join(',')} runs a release before 0.8.0, which cannot take part in a replacement: upgrade it`;
+  const actual = successor === undefined ? targetCount : counts[ranks.indexOf(successor)];
+  return actual === targetCount
+    ? undefined
+    : `rank ${successor} has ${actual} targets, and needs ${targetCount}: change "targets" and format it again`;
 }
 
 /** Whether new files are bounded, for clients that know no level. A pool that an earlier release has left undecided gets them now. */

@@ -16,6 +16,7 @@ import {
   POOL_REBUILD_START,
   POOL_REBUILD_STOP,
   POOL_REINT,
+  POOL_REPLACE,
   POOL_RETIRE,
   POOL_UPGRADE,
   type PoolMapChange,
@@ -26,6 +27,8 @@ import { POOL_SCRUB, ScrubAction, type PoolScrubStatus } from '../../scrub_rpc.j
 import type { PoolHealth } from '../../types.js';
 import type { PoolSvcTarget } from '../api.js';
 import { svcAnswer, svcCall } from '../svc_call.js';
+import type { SuccessionStatus } from './succession.js';
+import type { SuccessionRequest } from './succession_plan.js';
 
 /*
  * The administrator's changes of a pool's members; they run in the system xstream of any engine. Where `rebuildVersion` is not 0, data
@@ -72,6 +75,14 @@ export function dsPoolSvcRetire(
   isDryRun: boolean,
 ): Promise<{ obstacle: string }> {
   return svcCall(xs, pool, POOL_RETIRE, { ranks, isDryRun });
+}
+
+/** See `POOL_REPLACE`. */
+export function dsPoolSvcReplace(xs: Xstream, pool: PoolSvcTarget, action: number, request: SuccessionRequest): Promise<SuccessionStatus> {
+  return orEarlier(svcCall(xs, pool, POOL_REPLACE, { action, ...request }), () => {
+    const detail = `the leader of pool ${pool.poolUuid} runs a release before 0.8.0, which cannot replace a rank: upgrade all servers`;
+    return { state: 'refused', detail, objects: 0n, totalObjects: 0n, bytes: 0n };
+  });
 }
 
 /** Takes targets out of a pool that has no data yet, without a rebuild. */

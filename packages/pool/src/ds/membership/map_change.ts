@@ -65,13 +65,13 @@ export async function poolExtend(service: PoolService, op: OpId, extension: Exte
     async (tx) => {
       refuseRetired(tx, extension.ranks);
       const plan = planExtension(service.map, extension, mapRulesOf(tx), isWorking);
-      return replace(service, tx, { plan, op: MapOp.EXTEND, source: 'admin' });
+      return replaceMap(service, tx, { plan, op: MapOp.EXTEND, source: 'admin' });
     },
     mapChangeDecode,
   );
 }
 
-function checkNotRestoring({ host, uuid }: PoolService): void {
+export function checkNotRestoring({ host, uuid }: PoolService): void {
   if (host.isRestoring?.(uuid))
     throw new DaosError('BUSY', `pool ${uuid}: a rollback is being accepted; dmg system accept-rollback waits for that`);
 }
@@ -91,7 +91,7 @@ export function changeTargets(service: PoolService, tx: RdbTx, change: TargetsCh
   const holdMs = change.absence ? holdMsOf(change.absence) : 0;
   const endsHold = !isChanged && change.source === 'admin' && change.op === MapOp.EXCLUDE && rebuildHoldMs(tx) > 0;
   if (isChanged || endsHold) rebuildHoldSet(tx, holdMs);
-  const written = replace(service, tx, { plan, op: change.op, source: change.source, holdMs });
+  const written = replaceMap(service, tx, { plan, op: change.op, source: change.source, holdMs });
   return endsHold ? { ...written, committed: () => service.policyChanged() } : written;
 }
 
@@ -129,7 +129,7 @@ interface Replacement {
   readonly holdMs?: number;
 }
 
-function replace(service: PoolService, tx: RdbTx, { plan, op, source, holdMs = 0 }: Replacement): Written<PoolMapChange> {
+export function replaceMap(service: PoolService, tx: RdbTx, { plan, op, source, holdMs = 0 }: Replacement): Written<PoolMapChange> {
   const { map, rebuildVersion } = plan;
   const result = { mapVersion: map.version, rebuildVersion };
   if (map === service.map) return { result, data: mapChangeEncode(result) };

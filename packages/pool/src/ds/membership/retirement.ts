@@ -60,19 +60,24 @@ function record(service: PoolService, ranks: readonly number[], isDryRun: boolea
     const retired = poolRetiredRanks(tx);
     const leaving = ranks.filter((rank) => map.rankDomain(rank) && !retired.includes(rank));
     if (leaving.length === 0) return '';
-    const facts = {
-      name: poolLabel(tx) ?? service.uuid,
-      map,
-      serviceRanks: service.serviceRanks(),
-      deadRanks: map.servingRanks().filter((rank) => !service.host.isMember(rank)),
-      containers: service.containerStates(tx),
-    };
+    const facts = retirementFacts(service, tx);
     const [obstacle = ''] = leaving.flatMap((rank) => retirementObstacle(facts, rank) ?? []);
     if (obstacle !== '' || isDryRun) return obstacle;
     tx.update(PATH_ROOT, PoolKey.RETIRED_RANKS, codec.encode({ ranks: [...retired, ...leaving] }));
     absencesUpdate(tx, (absences) => absences.filter(({ rank }) => !leaving.includes(rank)));
     return '';
   });
+}
+
+export function retirementFacts(service: PoolService, tx: RdbTx): RetirementFacts {
+  const { map } = service;
+  return {
+    name: poolLabel(tx) ?? service.uuid,
+    map,
+    serviceRanks: service.serviceRanks(),
+    deadRanks: map.servingRanks().filter((rank) => !service.host.isMember(rank)),
+    containers: service.containerStates(tx),
+  };
 }
 
 /** Why a pool still needs a rank, with the remedy. */

@@ -9,7 +9,9 @@ import {
   POOL_EXTEND,
   POOL_RANKS_GET,
   POOL_REINT,
+  POOL_REPLACE,
   POOL_RETIRE,
+  POOL_TGT_SUCCESSION,
   type PoolMapChange,
   type RankTargets,
 } from '../../membership_rpc.js';
@@ -19,6 +21,7 @@ import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
 import { poolChangeTargets, poolExtend } from './map_change.js';
 import { poolRetire } from './retirement.js';
+import { poolReplace } from './succession.js';
 import { systemSelfHealParse } from './system_policy.js';
 
 const SERVER = { serverOnly: true } as const;
@@ -48,6 +51,8 @@ export function serveMembership(system: PoolSystem): void {
     async ({ service, body }) => ({ body: { obstacle: await poolRetire(service, body.ranks, body.isDryRun) } }),
     SERVER,
   );
+  servePoolRpc(system, POOL_REPLACE, async ({ service, body }) => ({ body: await poolReplace(service, body.action, body) }), SERVER);
+  system.caller.handle(POOL_TGT_SUCCESSION, () => ({ output: { targetCount: system.xs.engine.targetCount } }));
   servePoolRpc(system, POOL_RANKS_GET, async ({ service }) => ({ body: { ranks: service.map.ranks() } }), SERVER);
 }
 

@@ -127,7 +127,7 @@ export function poolPropsCreate(tx: RdbTx, given: readonly PropertyEntry[], map:
 }
 
 function domainCountOf(map: PoolMap): number {
-  return map.domainsOf(map.faultLevel(ComponentType.NODE)).length;
+  return map.placeCount(map.faultLevel(ComponentType.NODE));
 }
 
 function checkRedundancy(props: readonly PropertyEntry[], domains: number): void {

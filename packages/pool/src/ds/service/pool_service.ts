@@ -57,6 +57,8 @@ export interface PoolServiceHost {
   isRestoring?(pool: Uuid): boolean;
   /** The feature level that a rank supports; absent where the service runs without targets. */
   engineLevel?(rank: number): Promise<number>;
+  /** See `engineTargetCount`. */
+  targetCountOf?(rank: number): Promise<number | undefined>;
   /** Space of the pool on the targets of one rank. */
   queryRank(pool: Uuid, rank: number): Promise<TargetSpace[]>;
 }

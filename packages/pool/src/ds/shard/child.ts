@@ -1,5 +1,5 @@
 import type { BioDevice } from '@daos/bio';
-import { DaosError, type Epoch, type Uuid } from '@daos/common';
+import { DaosError, type Epoch, type Uuid, type PoolMap } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream, type XstreamScheduler } from '@daos/engine';
 import { TargetTimestamps, vosPoolCreate, type DataOpener, type VosPool, type VosPoolCreateParams, type VosPoolInfo } from '@daos/vos';
 
@@ -39,10 +39,8 @@ export interface ShardCreateArgs {
 
 export type ShardGrowArgs = Omit<ShardCreateArgs, 'places'>;
 
-export interface ChildStartArgs {
-  readonly pool: Uuid;
+export interface ChildStartArgs extends MapVersionArgs {
   readonly places: readonly ShardPlace[];
-  readonly mapVersion: number;
 }
 
 export type ChildResumeArgs = Omit<ChildStartArgs, 'mapVersion'>;
@@ -56,6 +54,7 @@ export interface ChildDetachArgs {
 export interface MapVersionArgs {
   readonly pool: Uuid;
   readonly mapVersion: number;
+  readonly replacement?: PoolMap['replacement'];
 }
 
 export interface LeaseArgs {
@@ -174,10 +173,11 @@ export class PoolChildren {
     await vosPoolCreate(params);
   }
 
-  async start({ pool, places, mapVersion }: ChildStartArgs): Promise<void> {
+  async start({ places, ...known }: ChildStartArgs): Promise<void> {
+    const { pool } = known;
     const isKnown = this.shards.has(pool);
     const shard = this.add(pool);
-    this.setMapVersion({ pool, mapVersion });
+    this.setMapVersion(known);
     if (isKnown) return;
     try {
       await shard.start(this.place(places));
@@ -258,9 +258,10 @@ export class PoolChildren {
     return this.shard(pool).query();
   }
 
-  setMapVersion({ pool, mapVersion }: MapVersionArgs): void {
+  setMapVersion({ pool, mapVersion, replacement }: MapVersionArgs): void {
     const shard = this.shards.get(pool);
     if (!shard || mapVersion <= shard.mapVersion) return;
+    shard.replacement = replacement;
     shard.setMapVersion(mapVersion);
     if (shard.isOpen) for (const hook of this.mapHooks) hook(pool);
   }

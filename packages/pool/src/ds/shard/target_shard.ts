@@ -2,7 +2,7 @@ import { statSync } from 'node:fs';
 
 import type { BioDevice } from '@daos/bio';
 import { BlobStore, StaleDataError } from '@daos/bio/internal';
-import { DaosError, hlcToUnixNs, isDaosError, type Epoch, type Hlc, type Uuid } from '@daos/common';
+import { DaosError, hlcToUnixNs, isDaosError, type Epoch, type Hlc, type Uuid, type PoolMap } from '@daos/common';
 import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import {
@@ -36,6 +36,8 @@ export interface DsPoolChild {
   readonly openedAt: Epoch;
   /** Version of the pool map that this target knows; 0 before it got one. */
   readonly mapVersion: number;
+  /** In that map, a rank is being replaced. */
+  readonly replacement?: PoolMap['replacement'];
   /** A version that it already knew at a moment; 0 if it has no record of that time. */
   mapVersionAt?(epoch: Epoch): number;
   /** Never cached by callers: they may change at any time. Defaults until the leader has sent them. */
@@ -76,6 +78,7 @@ interface OpenShard {
 /** A pool's shard on one target, open or closed. Its state changes happen one after the other. */
 export class TargetShard {
   mapVersion = 0;
+  replacement: PoolMap['replacement'];
   props = poolTargetProps([]);
   readonly lease: TargetLease;
   /** Undefined before the start and while the shard is suspended. */
@@ -364,6 +367,9 @@ function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | '
     mapVersionAt: (epoch) => shard.mapVersionAt(epoch),
     get mapVersion() {
       return shard.mapVersion;
+    },
+    get replacement() {
+      return shard.replacement;
     },
     get props() {
       return shard.props;
