@@ -54,6 +54,7 @@ import { AddressWatch } from './host/address_watch.js';
 import { joinSystem } from './mgmt/join_system.js';
 import { PoolCreator } from './mgmt/pools/create.js';
 import { DestroyedPools } from './mgmt/pools/destroyed.js';
+import { Replacer } from './mgmt/replace/replacer.js';
 import { StorageWatch, watched } from './harness/storage_watch.js';
 import { releaseGuardHost } from './release/guard_host.js';
 import { ReleaseGuard } from './release/release_guard.js';
@@ -102,6 +103,7 @@ export class DaosServer {
   private readonly client: ControlClient;
   private readonly creator: PoolCreator;
   private readonly destroyedPools: DestroyedPools;
+  private readonly replacer: Replacer;
   private readonly context: ServerContext;
   private readonly supervisor: Supervisor;
   private readonly storageWatch: StorageWatch;
@@ -155,6 +157,7 @@ export class DaosServer {
       onStepUp: () => {
         this.creator.cleanUpAll();
         this.destroyedPools.start();
+        this.replacer.start();
       },
       onJoined: () => {
         this.destroyedPools.request();
@@ -184,6 +187,7 @@ export class DaosServer {
     this.releaseGuard = new ReleaseGuard(releaseGuardHost(this.context, this.client, this.stopping.signal));
     this.creator = new PoolCreator(this.context);
     this.destroyedPools = new DestroyedPools(this.context);
+    this.replacer = new Replacer(this.context);
   }
 
   /** Starts everything and returns; engines go on starting. Throws a fault or error of one clear line. */
@@ -227,7 +231,7 @@ export class DaosServer {
       log,
     });
     port.addService(CtlSvcService, ctlHandlers(this.context, this.ranks()));
-    port.addService(MgmtSvcService, mgmtHandlers(this.context, this.creator));
+    port.addService(MgmtSvcService, mgmtHandlers(this.context, this.creator, this.replacer));
     if (this.ms.runsReplica) port.addService(RaftTransportService, raftHandlers(this.ms));
     await port.listen(config.listenHost, config.port, credentials, config.path);
     this.port = port;
@@ -250,6 +254,7 @@ export class DaosServer {
     this.log.info(`DAOS Control Server (pid ${process.pid}) shutting down`);
     this.supervisor.stop();
     this.storageWatch.stop();
+    this.replacer.stop();
     void this.exclusionWatch.stop();
     void this.releaseGuard.stop();
     this.ms.yieldToOthers('daos_server is shutting down');

@@ -106,6 +106,7 @@ export {
   poolUpgrade,
   type PoolRanksParams,
 } from './api/pool_ranks.js';
+export { replaceProblem, systemReplace, systemReplaceWait, type ReplaceParams } from './api/system_replace.js';
 export { systemRetire } from './api/system_retire.js';
 export { poolResize, type PoolResizeParams } from './api/pool_resize.js';
 export { systemRecover, type SystemRecoverParams } from './api/system_recover.js';

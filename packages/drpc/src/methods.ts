@@ -53,6 +53,8 @@ export const MgmtMethod = {
   POOL_RETIRE: 297,
   /** Not in DAOS. */
   POOL_SCRUB: 310,
+  /** Not in DAOS. */
+  POOL_REPLACE: 320,
   GROUP_UPDATE: 232,
   NOTIFY_EXIT: 233,
   NOTIFY_POOL_CONNECT: 235,

@@ -169,6 +169,20 @@ export const SYSTEM_GROUP: CliGroup = {
       run: async (context) => (await import('./drain.js')).run(context, true),
     },
     {
+      name: 'replace',
+      description: 'fill a new rank with the data of another in all pools, verify it, and retire the old one; safe to repeat',
+      options: [
+        { flags: '--rank <rank>', description: 'the rank that leaves; it may be working or lost', parse: unsigned, typeName: 'uint32' },
+        { flags: '--with <rank>', description: 'its successor, which has joined and is in no pool', parse: unsigned, typeName: 'uint32' },
+        { flags: '-w, --wait', description: 'show the progress until it ends; fail if it is blocked, or data has no intact copy' },
+        { flags: '--force', description: 'give up the data without redundancy that only a failed rank has' },
+        { flags: '--overcommit', description: 'accept a successor with less space than the pools may take' },
+        { flags: '-q, --query', description: 'start nothing: show the running or last replacement' },
+        { flags: '--cancel', description: 'stop the running replacement, unless the successor already serves a pool' },
+      ],
+      run: async (context) => (await import('./replace.js')).run(context),
+    },
+    {
       name: 'retire',
       description: 'remove ranks from the system for good, once no pool needs them; this cannot be undone',
       options: SELECTION_OPTIONS,

@@ -65,6 +65,7 @@ const ALLOWED: Readonly<Record<string, readonly Component[] | undefined>> = {
   '/mgmt.MgmtSvc/SystemStop': ADMIN,
   '/mgmt.MgmtSvc/SystemStart': ADMIN,
   '/mgmt.MgmtSvc/SystemExclude': ADMIN,
+  '/mgmt.MgmtSvc/SystemReplace': ADMIN,
   '/mgmt.MgmtSvc/SystemRetire': ADMIN,
   '/mgmt.MgmtSvc/SystemDrain': ADMIN,
   '/mgmt.MgmtSvc/SystemRebuildManage': ADMIN,

@@ -65,7 +65,6 @@ import { withChecker } from '../mgmt/check/handlers.js';
 import type { PoolCreator } from '../mgmt/pools/create.js';
 import { destroyPool } from '../mgmt/pools/destroy.js';
 import { forwardToPool, setPoolProp } from '../mgmt/pools/forward.js';
-import { PoolLocks } from '../mgmt/pools/locks.js';
 import { setContainerOwner } from '../mgmt/container_owner.js';
 import { byHostName } from '../mgmt/host_names.js';
 import { isReportOfCopy } from '../mgmt/copied_storage.js';
@@ -74,6 +73,8 @@ import { queryPool } from '../mgmt/pools/query.js';
 import { poolRankHandlers } from '../mgmt/pools/ranks.js';
 import { resizePool } from '../mgmt/pools/resize.js';
 import { engineRollback, poolRollback } from '../mgmt/pools/rollback.js';
+import { replaceRank } from '../mgmt/replace/command.js';
+import { Replacer } from '../mgmt/replace/replacer.js';
 import { storageSurvey } from '../mgmt/recover/survey.js';
 import { evalPoolSelfHeal, evalSystemSelfHeal } from '../mgmt/self_heal.js';
 import { cleanUpMachine } from '../mgmt/system_cleanup.js';
@@ -129,8 +130,8 @@ export function raftHandlers(ms: ManagementService): Handlers {
 }
 
 /** Handlers of `mgmt.MgmtSvc`: the management service. */
-export function mgmtHandlers(context: ServerContext, creator: PoolCreator): Handlers {
-  return withChecker(context, { ...systemHandlers(context), ...poolHandlers(context, creator) });
+export function mgmtHandlers(context: ServerContext, creator: PoolCreator, replacer = new Replacer(context)): Handlers {
+  return withChecker(context, { ...systemHandlers(context), ...poolHandlers(context, creator, replacer) });
 }
 
 function systemHandlers(context: ServerContext): Handlers {
@@ -190,8 +191,8 @@ function systemHandlers(context: ServerContext): Handlers {
   });
 }
 
-function poolHandlers(context: ServerContext, creator: PoolCreator): Handlers {
-  const locks = new PoolLocks();
+function poolHandlers(context: ServerContext, creator: PoolCreator, replacer: Replacer): Handlers {
+  const { locks } = replacer;
   const ranks = poolRankHandlers(context, locks);
   const rebuild = rebuildHandlers(context, locks);
   const selfHeal = evalPoolSelfHeal(context, locks);
@@ -225,6 +226,7 @@ function poolHandlers(context: ServerContext, creator: PoolCreator): Handlers {
     poolSelfHealEval: selfHeal,
     systemSelfHealEval: evalSystemSelfHeal(context, selfHeal),
     systemSetProp: setSystemProperties(context, locks),
+    systemReplace: replaceRank(context, replacer),
     systemRetire: byHostName(retireRanks(context, locks)),
     systemDrain: byHostName(drainSystem(context, ranks)),
     systemRebuildManage: manageRebuild(context, locks),

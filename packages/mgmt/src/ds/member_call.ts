@@ -29,12 +29,13 @@ import {
   PoolSelfHealEvalReq,
   PoolUpgradeReq,
 } from '@daos/proto/mgmt/pool';
+import { PoolReplaceReq, PoolReplaceResp } from '@daos/proto/mgmt/replace';
 import { PoolRetireReq, PoolRetireResp } from '@daos/proto/mgmt/retire';
 import { DaosResp } from '@daos/proto/mgmt/svc';
 
 import { drpcMethod, type DrpcMethod } from './dispatch.js';
 import { svcTarget } from './pool_call.js';
-import { mgmtPoolExtend, mgmtPoolReint } from './pool_members.js';
+import { mgmtPoolExtend, mgmtPoolReint, mgmtPoolReplace } from './pool_members.js';
 import { mgmtPoolResize } from './pool_resize.js';
 import { poolRollbackMethod } from './pool_rollback.js';
 import { poolScrub } from './scrub_call.js';
@@ -77,6 +78,10 @@ export function memberMethods(xs: Xstream): ReadonlyMap<number, DrpcMethod> {
         await mgmtPoolExtend(xs, svcTarget(request), request);
         return { tierBytes: request.tierBytes };
       }),
+    ],
+    [
+      MgmtMethod.POOL_REPLACE,
+      drpcMethod('POOL_REPLACE', PoolReplaceReq, PoolReplaceResp, (request) => mgmtPoolReplace(xs, svcTarget(request), request)),
     ],
     [MgmtMethod.POOL_RESIZE, drpcMethod('POOL_RESIZE', PoolResizeReq, PoolResizeResp, (request) => mgmtPoolResize(xs, request))],
     [MgmtMethod.POOL_ROLLBACK, poolRollbackMethod(xs)],

@@ -1,7 +1,9 @@
 import { DaosError } from '@daos/common';
 import type { Xstream } from '@daos/engine';
 import { dsPoolSvcExtend, dsPoolSvcReint, type PoolSvcTarget } from '@daos/pool/ds';
+import { dsPoolSvcReplace } from '@daos/pool/internal';
 import type { RankTargets } from '@daos/pool/rpc';
+import type { PoolReplaceReq } from '@daos/proto/mgmt/replace';
 
 import { createTargets, requireInGroup, sizePerTarget } from './pool_create.js';
 
@@ -45,4 +47,14 @@ export async function mgmtPoolReint(
   requireInGroup(xs, ranks);
   if (tierBytes.length > 0) await createTargets(xs, ranks, { poolUuid: pool.poolUuid, ...sizePerTarget(xs, pool.poolUuid, tierBytes) });
   await dsPoolSvcReint(xs, pool, targets);
+}
+
+/** One step of a replacement. */
+export async function mgmtPoolReplace(xs: Xstream, pool: PoolSvcTarget, request: PoolReplaceReq): ReturnType<typeof dsPoolSvcReplace> {
+  const { action, ranks, successor, force, tierBytes } = request;
+  if (tierBytes.length > 0) {
+    requireInGroup(xs, [successor]);
+    await createTargets(xs, [successor], { poolUuid: pool.poolUuid, ...sizePerTarget(xs, pool.poolUuid, tierBytes) });
+  }
+  return dsPoolSvcReplace(xs, pool, action, { ranks, successor, force, neighbors: request.neighbors.map((level) => level.ranks) });
 }

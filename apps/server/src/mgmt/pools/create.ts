@@ -21,6 +21,7 @@ import { countFaultDomains, encodeFaultDomains } from '../../system/fault_domain
 import { isAvailable, type Member } from '../../system/member.js';
 import type { PoolRecord } from '../../system/pool_record.js';
 import { confirmReplacements } from '../../system/replacement.js';
+import { refuseSuccessor, runningSuccession } from '../../system/succession.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { isEngineAnswer } from '../engine_answer.js';
 import { refuseDestroyedUuid, removePool } from './destroyed.js';
@@ -61,7 +62,9 @@ export class PoolCreator {
     if (existing) return this.answerExisting(existing);
     refuseDestroyedUuid(db.state, request.uuid);
     const label = checkLabel(db, request);
-    const usages = await this.chooseRanks(db.state.members, request);
+    refuseSuccessor(db.state, request.ranks);
+    const members = db.state.members.filter(({ rank }) => rank !== runningSuccession(db.state)?.successor);
+    const usages = await this.chooseRanks(members, request);
     const ranks = [...usages.keys()];
     checkReplicas(request.numSvcReps, ranks.length);
     checkRedundancy(request, db.state.members, ranks);

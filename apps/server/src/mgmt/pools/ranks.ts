@@ -17,6 +17,7 @@ import { encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
 import { confirmReplacements } from '../../system/replacement.js';
 import { isRetired } from '../../system/retired_ranks.js';
+import { refuseSuccessor } from '../../system/succession.js';
 import type { SystemDb } from '../../system/system_db.js';
 import { forwardToPool } from './forward.js';
 import type { PoolLocks } from './locks.js';
@@ -67,6 +68,7 @@ function extendPool(context: ServerContext, locks: PoolLocks): UnaryHandler<Pool
     const pool = db.findReadyPool(request.id);
     const [scm = 0, data = 0] = pool.tierBytes;
     for (const rank of request.ranks) refuseRetired(db, rank);
+    refuseSuccessor(db.state, request.ranks);
     for (const rank of request.ranks.filter((each) => !pool.ranks.includes(each))) {
       const member = db.state.memberByRank(rank);
       if (!member) throw new Error(`rank ${rank} not found in fault domain tree`);

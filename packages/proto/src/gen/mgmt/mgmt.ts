@@ -61,6 +61,7 @@ import {
   PoolUpgradeReq,
 } from "./pool.js";
 import { SystemRecoverReq, SystemRecoverResp } from "./recover.js";
+import { SystemReplaceReq, SystemReplaceResp } from "./replace.js";
 import { SystemRetireReq, SystemRetireResp } from "./retire.js";
 import { PoolRollbackReq, PoolRollbackResp } from "./rollback.js";
 import {
@@ -451,6 +452,15 @@ export const MgmtSvcService = {
     responseSerialize: (value: DaosResp): Buffer => Buffer.from(DaosResp.encode(value).finish()),
     responseDeserialize: (value: Buffer): DaosResp => DaosResp.decode(value),
   },
+  systemReplace: {
+    path: "/mgmt.MgmtSvc/SystemReplace" as const,
+    requestStream: false as const,
+    responseStream: false as const,
+    requestSerialize: (value: SystemReplaceReq): Buffer => Buffer.from(SystemReplaceReq.encode(value).finish()),
+    requestDeserialize: (value: Buffer): SystemReplaceReq => SystemReplaceReq.decode(value),
+    responseSerialize: (value: SystemReplaceResp): Buffer => Buffer.from(SystemReplaceResp.encode(value).finish()),
+    responseDeserialize: (value: Buffer): SystemReplaceResp => SystemReplaceResp.decode(value),
+  },
   systemRecover: {
     path: "/mgmt.MgmtSvc/SystemRecover" as const,
     requestStream: false as const,
@@ -663,6 +673,7 @@ export interface MgmtSvcServer extends UntypedServiceImplementation {
   systemDrain: handleUnaryCall<SystemDrainReq, SystemDrainResp>;
   systemRebuildManage: handleUnaryCall<SystemRebuildManageReq, SystemRebuildManageResp>;
   systemSelfHealEval: handleUnaryCall<SystemSelfHealEvalReq, DaosResp>;
+  systemReplace: handleUnaryCall<SystemReplaceReq, SystemReplaceResp>;
   systemRecover: handleUnaryCall<SystemRecoverReq, SystemRecoverResp>;
   systemErase: handleUnaryCall<SystemEraseReq, SystemEraseResp>;
   systemCleanup: handleUnaryCall<SystemCleanupReq, SystemCleanupResp>;

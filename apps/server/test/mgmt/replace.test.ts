@@ -1,0 +1,58 @@
+import { SystemReplaceReq } from '@daos/proto/mgmt/replace';
+
+import { planned } from '../../src/mgmt/replace/command.js';
+import { lastSuccession, neighborsOf, refuseSuccessor, storeSuccession } from '../../src/system/succession.js';
+import { SystemDb } from '../../src/system/system_db.js';
+import { SystemOp } from '../../src/system/system_state.js';
+import { makeMember } from './records.js';
+
+/** As version 0.8.0 stores it. */
+const FROZEN = '{"format":1,"ranks":[0,2],"successor":3,"force":true,"overcommit":false,"result":{"losses":["pool tank"],"notes":[]}}';
+const DOMAINS = ['/rack0/a', '/rack0/b', '/rack1/c', '/rack0/a'];
+
+let db: SystemDb;
+
+beforeEach(async () => {
+  db = new SystemDb(async (entry) => db.apply(entry));
+  for (const [rank, faultDomain] of DOMAINS.entries())
+    await db.addMember(makeMember(rank, { state: 'Joined', uuid: `${rank}1111111-1111-4111-8111-111111111111`, faultDomain }));
+});
+
+const plan = (rank: number, successor: number, force = false) =>
+  planned(db.state, SystemReplaceReq.fromPartial({ rank, successor, force }));
+const begin = (rank: number, successor: number) => db.commit(() => storeSuccession(plan(rank, successor)));
+const store = (text: string) => db.commit(() => ({ op: SystemOp.UPDATE_ATTRIBUTES, attributes: { 'mgmt.succession': text } }));
+
+describe('the record of a replacement', () => {
+  it('is read as 0.8.0 has stored it, and refused in a later format', async () => {
+    await store(FROZEN);
+    expect(lastSuccession(db.state)).toEqual({
+      ranks: [0, 2],
+      successor: 3,
+      force: true,
+      overcommit: false,
+      result: { losses: ['pool tank'], notes: [] },
+    });
+    expect(plan(1, 3)).toEqual({ ranks: [1], successor: 3, force: false, overcommit: false });
+    await store(FROZEN.replace('"format":1', '"format":2'));
+    expect(() => plan(1, 3)).toThrow(/upgrade this server/);
+  });
+
+  it('changes only its options when the command is repeated, and excludes other uses of the successor', async () => {
+    await begin(0, 3);
+    expect(plan(0, 3, true)).toMatchObject({ ranks: [0], successor: 3, force: true });
+    for (const rank of [0, 1]) expect(() => plan(rank, 2)).toThrow(/rank 3 is still replacing rank 0/);
+    expect(() => refuseSuccessor(db.state, [1, 3])).toThrow(/rank 3 is replacing rank 0/);
+  });
+
+  it('takes another successor when the first has failed', async () => {
+    await begin(0, 3);
+    await db.commit((state) => ({ op: SystemOp.UPDATE_MEMBER, member: { ...state.memberByRank(3)!, state: 'Excluded' } }));
+    expect(plan(0, 2)).toMatchObject({ ranks: [0, 3], successor: 2 });
+    expect(() => plan(1, 2)).toThrow(/still replacing/);
+  });
+
+  it('knows the neighbors of a successor at each level', () => {
+    expect(neighborsOf(db.state, 3)).toEqual([[0], [0, 1]]);
+  });
+});
