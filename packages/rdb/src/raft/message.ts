@@ -40,6 +40,7 @@ const CODECS = {
   }),
   snapshotReply: messageCodec({ ...envelope, part: f.int, stampUs: f.int }),
   timeoutNow: messageCodec(envelope),
+  presence: messageCodec({ ...envelope, lastIndex: f.int, lastTerm: f.int, ticket: f.int }),
 } as const;
 const KINDS = Object.keys(CODECS) as RaftMessage['kind'][];
 
@@ -90,6 +91,8 @@ export function raftMessageDecode(bytes: Uint8Array): RaftMessage {
       return { kind, ...CODECS.voteReply.decode(fields) };
     case 'timeoutNow':
       return { kind, ...CODECS.timeoutNow.decode(fields) };
+    case 'presence':
+      return { kind, ...CODECS.presence.decode(fields) };
     default:
       throw new DaosError('PROTO', 'unknown Raft message type');
   }
@@ -116,6 +119,8 @@ function encodeFields(message: RaftMessage): Uint8Array {
       return CODECS.voteReply.encode(message);
     case 'timeoutNow':
       return CODECS.timeoutNow.encode(message);
+    case 'presence':
+      return CODECS.presence.encode(message);
   }
 }
 

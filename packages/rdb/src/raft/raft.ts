@@ -8,7 +8,9 @@ import { majorityOf, membersEncode } from './members.js';
 import type { RaftOutput } from './output.js';
 import { FIRST_ELECTION_PART, LAG_BYTES_MAX, type RaftParams } from './params.js';
 import { PendingWrite } from './pending_write.js';
+import { RollCall } from './roll_call.js';
 import type {
+  Presence,
   RaftBase,
   RaftChangeEvent,
   RaftEntryKind,
@@ -35,6 +37,10 @@ export interface RaftOptions {
 
 /** Most entries that are applied in one go. */
 const APPLY_MAX = 1024;
+const TICKETS = 2 ** 16;
+
+/** In the last two, promises to a leader do not count: it has asked for the election, or has to vote in it. */
+type ElectionKind = 'ordinary' | 'transfer' | 'unanimous';
 
 /**
  * The protocol of one replica as a state machine: events come in (`step`, `tick`, `propose`, ...), `take` says what has to
@@ -59,7 +65,9 @@ export class Raft {
   private heardMs: number;
   private electionMs = 0;
   private votes = new Set<RaftId>();
-  private wantsTransfer = false;
+  private election: ElectionKind = 'ordinary';
+  /** From a restart until the first leader or candidacy. */
+  private rollCall: RollCall | undefined;
 
   private messages: RaftMessage[] = [];
   private replies: RaftMessage[] = [];
@@ -77,6 +85,9 @@ export class Raft {
     this.heardMs = this.isNew ? -Infinity : options.nowMs;
     this.resetElection(options.nowMs);
     if (this.isSole && (this.isNew || this.hard.vote === this.id)) this.electionMs = options.nowMs;
+    if (!this.isNew && !this.isSole && this.canCampaign) {
+      this.rollCall = new RollCall(this.id, this.log, this.params, this.random.below(TICKETS), options.nowMs);
+    }
   }
 
   get term(): number {
@@ -109,7 +120,7 @@ export class Raft {
   /** The moment at which `tick` has something to do if nothing happens before. */
   deadlineMs(nowMs: number): number {
     if (this.leadership) return this.leadership.deadlineMs(nowMs);
-    return this.canCampaign ? this.electionMs : Infinity;
+    return this.canCampaign ? Math.min(this.electionMs, this.rollCall?.deadlineMs ?? Infinity) : Infinity;
   }
 
   tick(nowMs: number): void {
@@ -119,6 +130,8 @@ export class Raft {
       if (this.leadership.isLost(nowMs)) this.resign(this.hard.term, nowMs);
     } else if (this.canCampaign && nowMs >= this.electionMs) {
       this.preCampaign(nowMs);
+    } else if (this.rollCall && nowMs >= this.rollCall.deadlineMs) {
+      this.messages.push(...this.rollCall.announce(this.hard.term, nowMs));
     }
   }
 
@@ -183,6 +196,7 @@ export class Raft {
 
   /** A message came in. */
   step(message: RaftMessage, nowMs: number): void {
+    if (message.kind === 'presence') return this.onPresence(message, nowMs);
     if (message.term > this.hard.term && !this.isAhead(message, nowMs)) return;
     if (message.term < this.hard.term) return this.answerOld(message);
     switch (message.kind) {
@@ -201,10 +215,7 @@ export class Raft {
       case 'snapshotReply':
         return this.leadership?.snapshotReply(message, nowMs);
       case 'timeoutNow':
-        if (this.canCampaign && !this.leadership) {
-          this.wantsTransfer = true;
-          this.startElection(nowMs);
-        }
+        if (this.canCampaign && !this.leadership) this.startElection('transfer', nowMs);
         return;
       default:
         return assertNever(message);
@@ -289,7 +300,7 @@ export class Raft {
     this.current = 'follower';
     this.leadership = undefined;
     this.leaderId = leader;
-    this.wantsTransfer = false;
+    this.election = 'ordinary';
     this.resetElection(nowMs);
   }
 
@@ -302,6 +313,7 @@ export class Raft {
     assert(!this.leadership, `two leaders in term ${this.hard.term}: ${this.id} and ${leader}`);
     this.follow(this.hard.term, leader, nowMs);
     this.heardMs = nowMs;
+    this.rollCall = undefined;
   }
 
   // --- Terms ---
@@ -336,14 +348,22 @@ export class Raft {
     this.follow(this.hard.term, undefined, nowMs);
     this.current = 'pre-candidate';
     this.votes = new Set([this.id]);
-    if (majorityOf(this.members) === 1) return this.startElection(nowMs);
+    if (majorityOf(this.members) === 1) return this.startElection('ordinary', nowMs);
     this.askForVotes(true, this.messages);
   }
 
-  private startElection(nowMs: number): void {
-    const isTransfer = this.wantsTransfer;
+  private onPresence(presence: Presence, nowMs: number): void {
+    const { rollCall } = this;
+    if (!rollCall || !this.members.includes(presence.from)) return;
+    if (presence.term > this.hard.term) this.follow(presence.term, undefined, nowMs);
+    this.messages.push(...rollCall.hear(presence, this.hard.term, nowMs));
+    if (rollCall.isWon(nowMs)) this.startElection('unanimous', nowMs);
+  }
+
+  private startElection(kind: ElectionKind, nowMs: number): void {
     this.follow(this.hard.term, undefined, nowMs);
-    this.wantsTransfer = isTransfer;
+    this.election = kind;
+    this.rollCall = undefined;
     this.setHard({ term: this.hard.term + 1, vote: this.id });
     this.current = 'candidate';
     this.votes = new Set([this.id]);
@@ -357,7 +377,7 @@ export class Raft {
     const term = this.hard.term + (isPre ? 1 : 0);
     for (const to of this.members) {
       if (to === this.id) continue;
-      out.push({ kind: 'vote', from: this.id, to, term, isPre, isTransfer: this.wantsTransfer, lastIndex, lastTerm });
+      out.push({ kind: 'vote', from: this.id, to, term, isPre, isTransfer: this.election !== 'ordinary', lastIndex, lastTerm });
     }
   }
 
@@ -398,8 +418,8 @@ export class Raft {
   private count(reply: VoteReply, nowMs: number): void {
     if (!reply.isGranted || !this.members.includes(reply.from)) return;
     this.votes.add(reply.from);
-    if (this.votes.size < majorityOf(this.members)) return;
-    if (reply.isPre) this.startElection(nowMs);
+    if (this.votes.size < (this.election === 'unanimous' ? this.members.length : majorityOf(this.members))) return;
+    if (reply.isPre) this.startElection('ordinary', nowMs);
     else this.lead(nowMs);
   }
 

@@ -48,7 +48,7 @@ export interface VoteRequest extends Envelope {
   readonly kind: 'vote';
   /** Only asks whether a vote would be given. */
   readonly isPre: boolean;
-  /** The leader asked for this election: its lease does not stand against it. */
+  /** The leader asked for this election, or it must be unanimous: a lease does not stand against it. */
   readonly isTransfer: boolean;
   readonly lastIndex: number;
   readonly lastTerm: number;
@@ -109,7 +109,15 @@ export interface TimeoutNow extends Envelope {
   readonly kind: 'timeoutNow';
 }
 
-export type RaftMessage = VoteRequest | VoteReply | Append | AppendReply | SnapshotPart | SnapshotReply | TimeoutNow;
+/** The sender has no leader: see `RollCall`. A replica of an earlier release rejects it, and counts as absent. */
+export interface Presence extends Envelope {
+  readonly kind: 'presence';
+  readonly lastIndex: number;
+  readonly lastTerm: number;
+  readonly ticket: number;
+}
+
+export type RaftMessage = VoteRequest | VoteReply | Append | AppendReply | SnapshotPart | SnapshotReply | TimeoutNow | Presence;
 
 /** Changes of the log and the hard state that go to stable storage together, in this order. */
 export interface RaftWrite {

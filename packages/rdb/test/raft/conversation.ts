@@ -196,7 +196,7 @@ function messageText(message: RaftMessage): string {
   const term = `[${message.term}]`;
   switch (message.kind) {
     case 'vote':
-      return `${term} ${message.isPre ? 'would you vote' : 'vote'} for me? my log ends with ${message.lastIndex}@${message.lastTerm}${message.isTransfer ? ', the leader asked' : ''}`;
+      return `${term} ${message.isPre ? 'would you vote' : 'vote'} for me? my log ends with ${message.lastIndex}@${message.lastTerm}${message.isTransfer ? ', despite your promise' : ''}`;
     case 'voteReply':
       return `${term} ${message.isGranted ? 'yes' : 'no'}`;
     case 'append':
@@ -211,5 +211,7 @@ function messageText(message: RaftMessage): string {
       return `${term} part ${message.part}, please`;
     case 'timeoutNow':
       return `${term} take over`;
+    case 'presence':
+      return `${term} I have no leader; my log ends with ${message.lastIndex}@${message.lastTerm}`;
   }
 }
