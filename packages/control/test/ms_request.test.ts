@@ -180,7 +180,7 @@ it('pauses as prescribed', () => {
   expect([0, 1, 2, 3, 4, 5, 6, 7, 20].map((attempt) => backoffMs(attempt, () => 0))).toEqual([
     0, 250, 250, 500, 1000, 2000, 4000, 8000, 8000,
   ]);
-  expect(backoffMs(1, () => 0.999)).toBe(250 + 6 * 500);
+  expect([1, 20].map((attempt) => backoffMs(attempt, () => 0.5))).toEqual([250 + 125, 8000 + 1500]);
 });
 
 it('prints durations as DAOS does', () => {

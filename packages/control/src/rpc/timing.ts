@@ -19,14 +19,14 @@ export const SYSTEM_TIMING: Timing = {
 
 const BACKOFF_BASE_MS = 250;
 const BACKOFF_STEPS_MAX = 7;
-const JITTER_STEP_MS = 500;
-const JITTER_STEPS = 7;
+const JITTER_MS_MAX = 3000;
 
 /** Pause in milliseconds after try number `attempt` (from 0) failed. `baseMs`: the request's own interval. */
 export function backoffMs(attempt: number, random: () => number, baseMs = BACKOFF_BASE_MS): number {
   if (attempt === 0) return 0;
   const pause = baseMs * 2 ** Math.max(0, Math.min(attempt, BACKOFF_STEPS_MAX) - 2);
-  return pause + Math.floor(random() * JITTER_STEPS) * JITTER_STEP_MS;
+  // The jitter grows with the pause, so that an election of milliseconds does not cost a caller seconds.
+  return pause + Math.floor(random() * Math.min(pause, JITTER_MS_MAX));
 }
 
 /** A duration as DAOS prints it: `5m0s`, `1h0m0s`, `10s`, `1.5s`, `250ms`. */
