@@ -17,6 +17,7 @@ import { AttachInfoCache, attachStatus } from './attach_info.js';
 import type { AgentConfig } from './config.js';
 import { Credentials, loadSigningKey } from './credentials.js';
 import { FabricChooser, scanFabric } from './fabric.js';
+import { watchReplicas } from './replica_watch.js';
 import { HandleMonitor } from './handle_monitor.js';
 import type { ClientTelemetry } from './telemetry/client_telemetry.js';
 import { removeMemoryDir } from './telemetry/memory_dir.js';
@@ -38,6 +39,7 @@ const EMPTY = new Uint8Array(0);
 export class Agent {
   private server: DrpcServer | undefined;
   private evictTimeoutMs = EVICT_TIMEOUT_MS;
+  private readonly stopping = new AbortController();
   private readonly monitor: HandleMonitor;
   private telemetry: Promise<ClientTelemetry | undefined> | undefined;
 
@@ -67,6 +69,7 @@ export class Agent {
     agent.listen();
     agent.telemetry = startTelemetry(config, log);
     if (config.enable_evict_on_start) void agent.cleanUpMachine();
+    void watchReplicas(control, log, agent.stopping.signal);
     return agent;
   }
 
@@ -92,6 +95,7 @@ export class Agent {
 
   /** Answers what was asked, closes handles that would be left (unless the configuration says no), removes the socket. */
   async stop(): Promise<void> {
+    this.stopping.abort();
     await this.server?.close();
     await (await this.telemetry)?.stop();
     this.evictTimeoutMs = STOP_EVICT_TIMEOUT_MS;

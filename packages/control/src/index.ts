@@ -50,6 +50,7 @@ export { SYSTEM_TIMING, backoffMs, formatDuration, type Timing } from './rpc/tim
 export { ControlLog, type ControlLogLevel, type ControlLogMask, type ControlLogOptions } from './control_log.js';
 export { ControlClient, type ControlClientOptions, type ControlOptions } from './api/control_client.js';
 export {
+  followReplicas,
   getAttachInfo,
   leaderQuery,
   systemErase,

@@ -36,7 +36,7 @@ export class ControlClient implements Disposable {
   private readonly timing: Timing;
   private readonly signal: AbortSignal | undefined;
   private readonly knownHosts: () => readonly string[];
-  /** The replicas that the last redirection named. */
+  /** The replicas that the last reply named. */
   private namedHosts: readonly string[] = [];
 
   constructor(
@@ -54,6 +54,11 @@ export class ControlClient implements Disposable {
     return versionedSystemName(this.config.name);
   }
 
+  /** Remembers servers to ask when the configured ones cannot be reached. */
+  noteReplicas(hosts: readonly string[]): void {
+    if (hosts.length > 0) this.namedHosts = hosts;
+  }
+
   /** Sends a request to the management service; `name` is the message's name for a timeout's text. */
   async callMs<Req, Resp>(name: string, method: UnaryMethod<Req, Resp>, message: Req, call: MsCall & ControlOptions = {}): Promise<Resp> {
     const { signal, ...rest } = call;
@@ -63,7 +68,7 @@ export class ControlClient implements Disposable {
         transport: this.transport,
         hosts: resolveHosts(this.config.hostlist, this.config.port),
         otherHosts: () => [...this.namedHosts, ...this.knownHosts()],
-        onRedirect: (hosts) => (this.namedHosts = hosts),
+        onRedirect: (hosts) => this.noteReplicas(hosts),
         controlPort: this.config.port,
         timing: this.timing,
         signal: signal ?? this.signal,

@@ -143,6 +143,12 @@ export async function leaderQuery(client: ControlClient, options: ControlOptions
   };
 }
 
+/** Lets a client that is otherwise idle learn where the replicas of the management service have moved. */
+export async function followReplicas(client: ControlClient, options: ControlOptions = {}): Promise<void> {
+  const { replicas } = await client.callMs('LeaderQueryReq', LEADER_QUERY, LeaderQueryReq.fromPartial({ sys: client.sys }), options);
+  client.noteReplicas(replicas);
+}
+
 /** What clients need to reach the engines: ranks, addresses, network hints, server version. */
 export async function getAttachInfo(
   client: ControlClient,
