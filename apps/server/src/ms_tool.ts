@@ -87,9 +87,10 @@ export async function runMsBackup(context: VerbContext): Promise<VerbResult> {
 async function localReplica(context: VerbContext): Promise<LocalReplica> {
   const given = context.options['config'];
   const config = loadServerConfig(findConfig(typeof given === 'string' ? given : undefined));
-  const own = await findOwnAddress(config.listenHost, config.port, config.replicas);
+  const mayVote = config.voterTarget !== undefined;
+  const own = await findOwnAddress(config.listenHost, config.port, config.replicas, { mayVote });
   const [engine] = config.engines;
-  if (own.replica === undefined || !engine) throw new NotReplicaError(config.replicas);
+  if ((own.replica === undefined && !mayVote) || !engine) throw new NotReplicaError(config.replicas);
   return {
     folder: join(engine.scm.mount, 'control_raft'),
     address: own.address,

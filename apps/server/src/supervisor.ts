@@ -60,7 +60,7 @@ export class Supervisor {
    */
   started({ index, rank, storedIncarnation }: EngineInstance): void {
     const { events } = this.options;
-    if (rank === undefined || this.isOnlyReplica) return;
+    if (rank === undefined || this.options.ms.isOnlyReplica) return;
     const fields = { rank, incarnation: BigInt(storedIncarnation) };
     const text = `DAOS engine ${index} is not running yet: daos_server was restarted`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, fields));
@@ -68,7 +68,7 @@ export class Supervisor {
 
   /** The server has stopped this engine and is about to exit. */
   async departed({ index, rank, storedIncarnation }: EngineInstance): Promise<void> {
-    if (rank === undefined || this.isOnlyReplica) return;
+    if (rank === undefined || this.options.ms.isOnlyReplica) return;
     const fields = { rank, incarnation: BigInt(storedIncarnation) };
     const text = `DAOS engine ${index} has stopped: daos_server was shut down`;
     const event = rasEvent(RasId.ENGINE_STOPPED, RasType.STATE_CHANGE, RasSeverity.NOTICE, text, fields);
@@ -98,11 +98,6 @@ export class Supervisor {
     const text = `DAOS engine ${instance.index} exited unexpectedly: ${exit.reason}`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, fields));
     if (autoRestart) this.considerRestart(instance, exit.rank, exit.wasReady || exit.willVerify === true);
-  }
-
-  private get isOnlyReplica(): boolean {
-    const { ms } = this.options;
-    return ms.runsReplica && ms.otherReplicas.length === 0;
   }
 
   private considerRestart(instance: EngineInstance, rank: number, wasReady: boolean): void {

@@ -36,6 +36,7 @@ const CAPACITY = ['apps/server: completes a minimal file', 'apps/server: take a 
 const TESTS: SettingsAudit['tests'] = {
   name: CLIENTS,
   mgmt_svc_replicas: 'apps/server: joins its engine through the leader',
+  mgmt_svc_voters: ['apps/server: lists any number of servers with mgmt_svc_voters', 'apps/server: replaces a silent voter'],
   access_points: 'apps/server: accepts the old name of the replica list',
   port: 'apps/server: a port in use',
   control_iface: 'apps/server: listens on the address of control_iface',
@@ -202,6 +203,12 @@ describe('daos_server', () => {
     const pair = { mgmt_svc_replicas: ['127.0.0.1:1', '127.0.0.1:2'] };
     await expect(load(pair)).rejects.toMatchObject({ resolution: expect.stringContaining('odd number') });
     expect((await load({ ...pair, mirror_services: true })).engines[0]?.env).toEqual(['DAOS_MIRROR_SERVICES=1']);
+  });
+
+  it('lists any number of servers with mgmt_svc_voters', async () => {
+    const pair = { mgmt_svc_replicas: ['127.0.0.1:1', '127.0.0.1:2'] };
+    expect((await load({ ...pair, mgmt_svc_voters: 3 })).voterTarget).toEqual({ count: 3, mirrors: false });
+    await expect(load({ ...pair, mgmt_svc_voters: 2 })).rejects.toThrow('odd number');
   });
 
   it('joins with its fault_path', async () => {

@@ -14,14 +14,15 @@ export async function msHealth({ ms, config, transport }: ServerContext): Promis
   // a caller that names no replica and no database changes nothing at the other end
   const anonymous = RaftHello.fromPartial({ sys: versionedSystemName(config.systemName) });
   const hasDatabase = async (address: string): Promise<boolean> => {
-    if (!ms.otherReplicas.includes(address)) return ms.localDb !== undefined;
+    if (config.voterTarget ? address === ms.ownAddress : !ms.otherReplicas.includes(address)) return ms.localDb !== undefined;
     const reply = await transport.call(address, HELLO, anonymous, { timeoutMs: PROBE_TIMEOUT_MS }).catch(() => undefined);
-    return reply !== undefined && reply.database !== '';
+    return reply !== undefined && reply.database !== '' && !reply.isDamaged;
   };
   // After a recovery from the loss of the quorum, the configuration still names the lost servers.
-  const voters = ms.replicas.filter((address) => ms.voterAddresses.includes(address));
+  const voters = config.voterTarget ? ms.voterAddresses : ms.replicas.filter((address) => ms.voterAddresses.includes(address));
   const replicas = voters.length > 0 && voters.length === ms.voterAddresses.length ? voters : ms.replicas;
-  const isUp = await Promise.all(replicas.map(hasDatabase));
+  // A voter that was not heard of since the start is listed at its former address, which another one may have now.
+  const isUp = await Promise.all(replicas.map(async (address, i) => replicas.indexOf(address) === i && (await hasDatabase(address))));
   const certificateWarnings = expiryWarnings(serverCertificates(config.transport)).map((text) => `on ${ms.ownAddress}, ${text}`);
   return { replicas: replicas.length, down: replicas.filter((_, i) => !isUp[i]), certificateWarnings };
 }

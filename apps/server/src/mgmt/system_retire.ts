@@ -17,7 +17,7 @@ import type { PoolLocks } from './pools/locks.js';
 
 /** The host of a retired rank may be gone. */
 const STOP_WAIT_MS = 10_000;
-/** For pool services to move their replicas. */
+/** For pool services, and the system database, to move their replicas. */
 const MOVE_WAIT = { everyMs: 500, timeoutMs: 60_000 };
 
 /**
@@ -27,6 +27,7 @@ const MOVE_WAIT = { everyMs: 500, timeoutMs: 60_000 };
  * 2. Every pool records them as retired, moves its service replicas off them, and takes none of them back from then on.
  * 3. The system database records them, and drops them from tombstones and from the members.
  * 4. Their engines are stopped. One that cannot be reached is out of the group, and cannot join again.
+ * 5. Where the voters follow the members, it waits until the servers without a rank have lost their votes.
  */
 export function retireRanks(context: ServerContext, locks: PoolLocks): UnaryHandler<SystemRetireReq, SystemRetireResp> {
   return async (request, call) => {
@@ -38,11 +39,10 @@ export function retireRanks(context: ServerContext, locks: PoolLocks): UnaryHand
     const ranks = named.map(({ rank }) => rank);
     const leaving = members.filter(({ rank }) => ranks.includes(rank));
     checkSystem(db.state, ranks, pools);
-    const holdsReplica = (address: string): boolean => ms.voterAddresses.includes(address) || ms.replicas.includes(address);
-    checkReplicaHosts(
-      members.filter(({ address }) => holdsReplica(address)),
-      ranks,
-    );
+    const holdsReplica = (address: string): boolean =>
+      ms.voterAddresses.includes(address) || (!config.voterTarget && ms.replicas.includes(address));
+    const hosted = members.filter(({ address }) => holdsReplica(address));
+    if (!config.voterTarget) checkReplicaHosts(hosted, ranks);
     const ask = (dryRun: boolean): Promise<string> => askPools(context, locks, pools, { ranks, dryRun }, call);
     let obstacles = await ask(true);
     if (obstacles === '') await pollUntil(async () => (obstacles = await ask(false)) === '', MOVE_WAIT);
@@ -57,11 +57,9 @@ export function retireRanks(context: ServerContext, locks: PoolLocks): UnaryHand
     await stopEngines(context, leaving);
     log.notice(`rank ${ranks.join(',')} is retired`);
     const hosts = [...new Set(named.map(({ address }) => address))];
-    return {
-      ranks,
-      vacatedHosts: hosts.filter((host) => !db.state.members.some(({ address }) => address === host)),
-      replicaHosts: hosts.filter(holdsReplica),
-    };
+    const vacatedHosts = hosts.filter((host) => !db.state.members.some(({ address }) => address === host));
+    if (config.voterTarget) await pollUntil(async () => !vacatedHosts.some(holdsReplica), MOVE_WAIT);
+    return { ranks, vacatedHosts, replicaHosts: (config.voterTarget ? vacatedHosts : hosts).filter(holdsReplica) };
   };
 }
 

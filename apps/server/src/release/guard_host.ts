@@ -23,7 +23,8 @@ export function releaseGuardHost(context: ServerContext, client: ControlClient, 
   const { log, ms, harness } = context;
   return {
     log,
-    runsReplica: ms.runsReplica,
+    // Where the voters follow the members, a server can lose its copy at any time.
+    runsReplica: ms.runsReplica && !context.config.voterTarget,
     async others(joining) {
       const members = await membersOf(context, client, joining, stopping);
       const isOwn = (uuid: string): boolean => harness.instances.some((instance) => instance.uuid === uuid);

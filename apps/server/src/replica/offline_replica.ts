@@ -4,10 +4,9 @@ import { DaosError } from '@daos/common';
 import { raftMembersDecode } from '@daos/rdb';
 
 import { setCheckerEnabled } from '../system/check_state.js';
-import { SystemDb } from '../system/system_db.js';
 import { SystemOp, SystemState, type SystemSnapshot } from '../system/system_state.js';
 import { foundingIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
-import { createReplicaFile, openReplicaFile } from './replica_file.js';
+import { createReplicaFile, offlineDb, openReplicaFile, stateAtEndOf } from './replica_file.js';
 import { SnapshotFolder, readNewestSnapshot, readSnapshot, writeSnapshot, type SnapshotMeta } from './snapshots.js';
 
 /** What a replica's files say while its server is stopped. */
@@ -27,8 +26,8 @@ export async function inspectReplica(folder: string): Promise<ReplicaReport> {
   const db = offlineDb();
   const file = await openReplicaFile(folder, identity, db);
   try {
-    const { base, entries, applied } = file.load();
-    for (const { index, kind, data } of entries) if (index > applied && kind === 'data') db.apply(data);
+    const { base, entries } = file.load();
+    const { members, pools } = stateAtEndOf(file, db);
     const last = entries.at(-1);
     const voters = entries.findLast(({ kind }) => kind === 'members');
     const folderOfLast = new SnapshotFolder(folder).list().at(-1);
@@ -37,8 +36,8 @@ export async function inspectReplica(folder: string): Promise<ReplicaReport> {
       voters: voters ? raftMembersDecode(voters.data) : base.members,
       lastEntry: { index: last?.index ?? base.index, term: last?.term ?? base.term, ...describe(last) },
       lastSnapshot: folderOfLast === undefined ? undefined : { folder: folderOfLast, meta: readSnapshot(folderOfLast).meta },
-      members: db.state.members.length,
-      pools: db.state.pools.length,
+      members: members.length,
+      pools: pools.length,
     };
   } finally {
     await file.close();
@@ -108,10 +107,6 @@ function requireIdentity(folder: string): ReplicaIdentity {
   const identity = readIdentity(folder);
   if (identity && identity.database !== '') return identity;
   throw new DaosError('NONEXIST', `${folder} contains no system database replica`);
-}
-
-function offlineDb(): SystemDb {
-  return new SystemDb(() => Promise.reject(new Error('the server is stopped')));
 }
 
 const OP_NAMES = new Map<number, string>(Object.entries(SystemOp).map(([name, op]) => [op, name.toLowerCase().replaceAll('_', ' ')]));

@@ -24,7 +24,7 @@ export interface ReplicaPeersOptions {
   readonly identity: () => ReplicaIdentity | undefined;
   /** See `ReplicaHistory`. */
   readonly marks: () => Partial<Pick<RaftHello, 'mark' | 'gap'>>;
-  readonly copy: () => RaftHello['copy'];
+  readonly status: () => Pick<RaftHello, 'copy' | 'engines' | 'isDamaged'>;
 }
 
 /**
@@ -40,8 +40,12 @@ export class ReplicaPeers {
 
   /** Where a replica is, as far as this server knows. */
   addressOf(replica: string): string {
-    const own = this.options.identity()?.replica === replica;
-    return own ? this.options.ownAddress : (this.addresses.get(replica) ?? birthplaceOf(replica));
+    return this.locate(replica) ?? birthplaceOf(replica);
+  }
+
+  /** Undefined unless the replica was heard of since the start. */
+  locate(replica: string): string | undefined {
+    return this.options.identity()?.replica === replica ? this.options.ownAddress : this.addresses.get(replica);
   }
 
   /** A replica was heard of from this address. */
@@ -51,9 +55,9 @@ export class ReplicaPeers {
 
   /** What this server says of itself. */
   introduction(): RaftHello {
-    const { sys, ownAddress, marks, copy } = this.options;
+    const { sys, ownAddress, marks, status } = this.options;
     const { replica = '', database = '', generation = 0 } = this.options.identity() ?? {};
-    return RaftHello.fromPartial({ sys, address: ownAddress, replica, database, generation, ...marks(), copy: copy() });
+    return RaftHello.fromPartial({ sys, address: ownAddress, replica, database, generation, ...marks(), ...status() });
   }
 
   /** Asks the server at a configured address who it is; undefined when it does not answer. */
@@ -83,6 +87,7 @@ export class ReplicaPeers {
       database: own.database,
       generation: own.generation,
       replica: own.replica,
+      to: replica,
       ...this.options.marks(),
       message: Buffer.from(message.buffer, message.byteOffset, message.byteLength),
     });

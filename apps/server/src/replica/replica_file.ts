@@ -3,6 +3,7 @@ import { join } from 'node:path';
 import { RaftFile, type RaftFileOptions } from '@daos/rdb';
 
 import { SystemDb } from '../system/system_db.js';
+import type { SystemState } from '../system/system_state.js';
 import type { ReplicaIdentity } from './identity.js';
 
 const FILE_NAME = 'raft.db';
@@ -17,6 +18,20 @@ export function openReplicaFile(
   return RaftFile.open(fileOptions(folder, identity, db, onApplied));
 }
 
+/** The state after all entries of a file that was just opened into `db`, committed or not. `db` is not changed. */
+export function stateAtEndOf(file: RaftFile<void>, db: SystemDb): SystemState {
+  const ahead = offlineDb();
+  ahead.restore(db.snapshot());
+  const { entries, applied } = file.load();
+  for (const { index, kind, data } of entries) if (index > applied && kind === 'data') ahead.apply(data);
+  return ahead.state;
+}
+
+/** A database that refuses changes. */
+export function offlineDb(): SystemDb {
+  return new SystemDb(() => Promise.reject(new Error('the replica is not running')));
+}
+
 /**
  * Makes the log of a new replica in place of what is there. A founder's group is itself, others wait to be added. `state`:
  * what the database begins with.
@@ -24,7 +39,7 @@ export function openReplicaFile(
 export async function createReplicaFile(folder: string, identity: ReplicaIdentity, state?: Uint8Array): Promise<void> {
   await removeReplicaFile(folder);
   const members = identity.isFounder ? [identity.replica] : [];
-  const db = new SystemDb(() => Promise.reject(new Error('the replica has not started')));
+  const db = offlineDb();
   const file = RaftFile.create(
     fileOptions(folder, identity, db, () => undefined),
     members,

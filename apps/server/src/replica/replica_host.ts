@@ -10,13 +10,16 @@ import type { RaftCopy, RaftHello, RaftPacket } from '@daos/proto/raft/transport
 import type { RaftParams } from '@daos/rdb';
 
 import { faultDatabaseLost } from '../faults.js';
+import type { Location } from '../system/relocation.js';
+import { retiredRanks } from '../system/retired_ranks.js';
 import { foundingIdentity, newIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
 import { recoverReplica } from './offline_replica.js';
 import { readOldDatabase, retireOldDatabase } from './old_database.js';
 import { ReplicaPeers } from './peers.js';
 import { createReplicaFile, removeReplicaFile } from './replica_file.js';
 import { ReplicaHistory } from './replica_history.js';
-import { assessRollback, isUnattended } from './rollback.js';
+import { assessRollback, isUnattended, type SurveyedReplica } from './rollback.js';
+import { ServerDirectory } from './server_directory.js';
 import { REPLICA_PARAMS, SystemReplica } from './system_replica.js';
 import type { VoterView } from './voters.js';
 
@@ -24,8 +27,11 @@ const FOUNDING_PAUSE_MS = 250;
 const GREETING_PAUSE_MS = 500;
 const REOPEN_PAUSE_MS = 2000;
 
-export interface ReplicaHostOptions {
-  readonly ownAddress: string;
+export interface ReplicaHostOptions extends Location {
+  /** `mgmt_svc_voters`: the configured replicas are only the servers to ask first. */
+  readonly followsMembers: boolean;
+  /** UUIDs of this host's engines that have a rank. */
+  readonly engineUuids?: () => readonly string[];
   /** `host:port` of the other replicas in the configuration. */
   readonly otherReplicas: readonly string[];
   /** First in the configured list: it makes the database when there is none. */
@@ -54,11 +60,14 @@ export interface ReplicaHostOptions {
  * 5. A copy that has gone back in time takes no part. It is given up likewise, once the others have a leader. If they cannot elect
  *    one, accepting the rollback is a recovery from the most recent copy.
  * 6. A copy that an I/O error has stopped is opened again until that succeeds. For the protocol, that is a crash and a restart.
+ * 7. Where the voters follow the members, a copy that has lost its vote, or cannot be read, is given up once there is a leader.
  */
 export class ReplicaHost {
   /** The highest version of the group map in the copies that an accepted rollback has replaced with this one. */
   discardedMapVersion = 0;
-  private readonly peers: ReplicaPeers;
+  /** Where the voters follow the members. */
+  readonly directory: ServerDirectory | undefined;
+  readonly peers: ReplicaPeers;
   private readonly greeting: Upkeep;
   private identity: ReplicaIdentity | undefined;
   private history: ReplicaHistory | undefined;
@@ -68,6 +77,8 @@ export class ReplicaHost {
   private rollback: DatabaseRollbackResp | undefined;
   private folder = '';
   private isLost = false;
+  private openFailure: string | undefined;
+  private watching: Promise<void> | undefined;
   private closing = new AbortController();
   /** Changes of identity and replica come one after another. */
   private tail: Promise<unknown> = Promise.resolve();
@@ -77,8 +88,15 @@ export class ReplicaHost {
       ...options,
       identity: () => this.identity,
       marks: () => ({ mark: this.history?.mark ?? 0n, gap: this.history?.gap }),
-      copy: () => this.copy(),
+      status: () => ({ copy: this.copy(), engines: [...(options.engineUuids?.() ?? [])], isDamaged: this.damage !== undefined }),
     });
+    const sources = {
+      peers: this.peers,
+      replica: () => this.current,
+      ownVoters: () => this.copy()?.voters ?? [],
+      ask: (address: string) => this.ask(address),
+    };
+    this.directory = options.followsMembers ? new ServerDirectory({ ...options, ...sources }) : undefined;
     this.greeting = new Upkeep(() => this.greet(), { retryMs: GREETING_PAUSE_MS, onFailure: (error) => this.complain(error) });
   }
 
@@ -88,6 +106,14 @@ export class ReplicaHost {
   /** Storage is formatted, but this replica has no copy of the database yet. */
   get isWaiting(): boolean {
     return this.identity !== undefined && this.current === undefined;
+  }
+  /** Why the copy cannot be read. */
+  get damage(): string | undefined {
+    return this.openFailure ?? this.current?.failure?.message;
+  }
+  /** This replica's copy counts for the quorum, as far as it knows. */
+  get hasVote(): boolean {
+    return this.current?.voters.includes(this.identity?.replica ?? '') ?? false;
   }
   /** The fault to report while this host has pools, and no replica that it can reach has the database. */
   get loss(): Fault | undefined {
@@ -99,10 +125,12 @@ export class ReplicaHost {
   }
   get leaderAddress(): string {
     const leader = this.current?.leader;
-    return leader === undefined ? '' : this.peers.addressOf(leader);
+    if (leader !== undefined) return this.peers.addressOf(leader);
+    return this.current ? '' : (this.directory?.leaderAddress ?? '');
   }
   get voterAddresses(): readonly string[] {
-    return (this.current?.voters ?? []).map((voter) => this.peers.addressOf(voter));
+    const voters = this.directory?.voters ?? this.current?.voters.map((replica) => ({ replica, address: '' })) ?? [];
+    return voters.map(({ replica, address }) => address || this.peers.addressOf(replica));
   }
 
   /** Opens what is in `folder`. When this replica is the only one, it leads when this resolves. */
@@ -113,11 +141,14 @@ export class ReplicaHost {
       this.closing = new AbortController();
       await mkdir(folder, { recursive: true, mode: 0o700 });
       this.history = await ReplicaHistory.open(folder, this.options.log);
-      this.identity =
-        readIdentity(folder) ?? (await this.takeOverOldDatabase()) ?? (await this.become(newIdentity(this.options.ownAddress)));
-      if (this.identity.database !== '') await this.load(this.identity);
+      await this.openCopy().catch((error: unknown) => this.noteDamage(error));
     });
-    if (this.options.otherReplicas.length === 0) {
+    if (this.directory) {
+      const isEmpty = (): boolean => this.damage === undefined && !this.options.hasPools();
+      const found = (): Promise<void> => this.inTurn(() => this.found());
+      this.greeting.start();
+      this.watching ??= this.directory.watch(isEmpty, found, this.closing.signal).catch((error: unknown) => this.complain(error));
+    } else if (this.options.otherReplicas.length === 0) {
       await this.greet();
       await this.findDatabase();
       await this.current?.untilLeads();
@@ -125,6 +156,23 @@ export class ReplicaHost {
       this.greeting.start();
       this.findDatabase().catch((error: unknown) => this.complain(error));
     }
+  }
+
+  private async openCopy(): Promise<void> {
+    this.openFailure = undefined;
+    this.identity =
+      readIdentity(this.folder) ?? (await this.takeOverOldDatabase()) ?? (await this.become(newIdentity(this.options.ownAddress)));
+    if (this.identity.database !== '') await this.load(this.identity);
+  }
+
+  /** The files stay as they are until a leader replaces them. Throws unless the replica is replaced without a command. */
+  private noteDamage(error: unknown): void {
+    const { directory, options } = this;
+    if (!isDaosError(error, 'DF_INVAL', 'CSUM', 'IO', 'NONEXIST', 'ID_MISMATCH')) throw error;
+    this.openFailure = errorMessage(error);
+    if (directory || options.otherReplicas.length > 0) this.identity ??= newIdentity(options.ownAddress);
+    if (!directory) throw error;
+    options.log.error(`the copy of the system database is unreadable (${this.openFailure}): see \`dmg system recover --dry-run\``);
   }
 
   async close(): Promise<void> {
@@ -137,7 +185,8 @@ export class ReplicaHost {
       this.identity = undefined;
       this.history = undefined;
       this.isLost = false;
-      this.rollback = undefined;
+      this.rollback = this.openFailure = this.watching = undefined;
+      this.directory?.forget();
       await history?.idle();
     });
   }
@@ -146,7 +195,7 @@ export class ReplicaHost {
   async view(): Promise<VoterView> {
     const { identity, current } = this;
     if (!identity || !current) throw new DaosError('NOTLEADER', 'this replica has no database');
-    const answers = await this.askAll();
+    const answers = await this.askListed();
     const memberAddresses = new Set(current.db.state.members.map((member) => member.address));
     return { self: identity, voters: current.voters, answers, memberAddresses };
   }
@@ -156,7 +205,28 @@ export class ReplicaHost {
     this.peers.met(caller.replica, caller.address);
     await this.inTurn(() => this.giveWay(caller));
     if (caller.copy?.state === 'rolledBack' && this.history?.state === 'current') this.greeting.request();
-    return { ...this.peers.introduction(), witnessed: this.history?.witness(caller) ?? 0n, isLeader: this.current?.isLeader ?? false };
+    const reply = {
+      ...this.peers.introduction(),
+      witnessed: this.history?.witness(caller) ?? 0n,
+      isLeader: this.current?.isLeader ?? false,
+    };
+    return this.directory ? { ...reply, ...this.directions(this.directory, caller, reply) } : reply;
+  }
+
+  private directions(directory: ServerDirectory, caller: RaftHello, own: RaftHello): Partial<RaftHello> {
+    const { current } = this;
+    const isSameDatabase = own.database !== '' && caller.database === own.database;
+    const state = current?.latestState;
+    const known = state && [...state.members, ...retiredRanks(state)];
+    const isStranger = !isSameDatabase && caller.engines.length > 0 && known?.some(({ uuid }) => caller.engines.includes(uuid)) === false;
+    if (!isStranger) directory.note(caller);
+    // The leader sends no packets to a replica that it has removed.
+    if (isSameDatabase && caller.copy?.voters.includes(own.replica) === false) this.greeting.request();
+    return {
+      voters: isStranger ? [] : [...directory.voters],
+      hasPools: own.database === '' && this.options.hasPools(),
+      isDismissed: isSameDatabase && current?.isLeader === true && !current.isChanging && !current.voters.includes(caller.replica),
+    };
   }
 
   /**
@@ -167,6 +237,8 @@ export class ReplicaHost {
     const isMeant = await this.inTurn(async () => {
       await this.giveWay(packet);
       const { identity } = this;
+      // Packets for this server's former replica must not give it a copy without a vote.
+      if (this.directory && packet.to !== '' && packet.to !== identity?.replica) return false;
       const { database, generation } = packet;
       if (identity?.database === '') await this.begin({ ...identity, database, generation });
       return this.identity?.database === database && this.identity.generation === generation;
@@ -208,8 +280,8 @@ export class ReplicaHost {
     const majority = Math.floor((otherReplicas.length + 1) / 2) + 1;
     let told = false;
     while (!this.closing.signal.aborted && this.identity?.database === '') {
-      const answers = (await this.askAll()).filter((answer) => answer !== undefined);
-      const isElsewhere = answers.some((answer) => answer.database !== '');
+      const answers = (await this.askListed()).filter((answer) => answer !== undefined);
+      const isElsewhere = answers.some((answer) => answer.database !== '' || answer.isDamaged);
       const isFoundersTurn = isFounder && !isElsewhere && answers.length + 1 >= majority;
       const wasLost = this.isLost;
       this.isLost = isFoundersTurn && hasPools();
@@ -259,6 +331,7 @@ export class ReplicaHost {
   private async greet(): Promise<boolean> {
     if (!this.identity?.database) return true;
     const report = await this.survey({ accepts: isUnattended() });
+    if (this.directory && (this.current?.leader === undefined || !this.hasVote)) return false;
     return report?.state === 'current' && report.replicas.every(({ state }) => state !== 'absent') && this.history?.state === 'current';
   }
 
@@ -268,20 +341,22 @@ export class ReplicaHost {
    */
   async survey({ accepts }: { readonly accepts: boolean }): Promise<DatabaseRollbackResp | undefined> {
     const { identity } = this;
-    const { ownAddress, otherReplicas, log } = this.options;
+    const { ownAddress, log } = this.options;
     if (!identity?.database) return undefined;
-    const answers = await this.askAll();
-    const replies = answers.flatMap((answer) => (answer?.replica ? [answer] : []));
+    const others = await this.askOthers();
+    const replies = others.flatMap(({ hello }) => (hello?.replica ? [hello] : []));
     return this.inTurn(async () => {
-      if (this.identity === identity) await this.judge(identity, replies);
+      if (this.identity === identity) await this.judge(identity, replies, replies.length === others.length);
       if (this.identity !== identity) return undefined;
-      const others = otherReplicas.map((address, index) => ({ address, hello: answers[index] }));
       const report = assessRollback(identity.database, [{ address: ownAddress, hello: this.peers.introduction() }, ...others]);
       if (this.history?.state === 'rolledBack' && report.problem !== '' && report.problem !== this.rollback?.problem) {
         log.notice(`the rollback of the system database cannot be accepted yet: ${report.problem}`);
       }
       this.rollback = report;
-      if (accepts && report.keptAddress === ownAddress) await this.prevail(replies);
+      if (accepts && report.keptAddress === ownAddress) {
+        await this.prevail(replies);
+        log.notice('the rollback of the system database is accepted: this copy replaces the others');
+      }
       return report;
     });
   }
@@ -291,7 +366,6 @@ export class ReplicaHost {
     await this.stopReplica();
     const next = this.adopt(await recoverReplica(this.folder));
     this.discardedMapVersion = Math.max(0, ...replies.map(({ copy }) => copy?.mapVersion ?? 0));
-    this.options.log.notice('the rollback of the system database is accepted: this copy replaces the others');
     await this.load(next);
     this.greeting.request();
   }
@@ -301,14 +375,18 @@ export class ReplicaHost {
     return position && this.history && { ...position, ...this.history.summary };
   }
 
-  private async judge({ replica, database }: ReplicaIdentity, replies: readonly RaftHello[]): Promise<void> {
+  private async judge({ replica, database }: ReplicaIdentity, replies: readonly RaftHello[], haveAllReplied: boolean): Promise<void> {
     const { history, current } = this;
-    const { log, otherReplicas } = this.options;
+    const { log } = this.options;
     if (!history) return;
+    if (this.directory && replies.some((reply) => reply.database === database && this.isSupersededBy(reply))) {
+      log.notice('discarding this copy of the system database, which has no vote any more or cannot be read');
+      return this.discard();
+    }
     const before = history.state;
     const voters = current?.voters ?? [];
     const heard = voters.filter((voter) => voter === replica || replies.some((reply) => reply.replica === voter));
-    await history.judge(replies, 2 * heard.length > voters.length || replies.length === otherReplicas.length);
+    await history.judge(replies, 2 * heard.length > voters.length || haveAllReplied);
     if (history.state === 'current' && before === 'unverified') current?.start();
     if (history.state !== 'rolledBack') return;
     if (before !== 'rolledBack') {
@@ -323,8 +401,20 @@ export class ReplicaHost {
     await this.discard();
   }
 
+  /** A deposed leader does not know of the votes that its successor has given. */
+  private isSupersededBy({ isLeader, isDismissed, copy }: RaftHello): boolean {
+    if (this.openFailure !== undefined) return isLeader;
+    return isDismissed && (copy?.lastTerm ?? 0n) >= (this.copy()?.lastTerm ?? 0n);
+  }
+
+  private async askOthers(): Promise<SurveyedReplica[]> {
+    if (this.directory) return this.directory.greetReplicas();
+    const answers = await this.askListed();
+    return this.options.otherReplicas.map((address, index) => ({ address, hello: answers[index] }));
+  }
+
   /** A stale DNS record can lead to this server, or to one that another name leads to as well. That replica counts as silent. */
-  private async askAll(): Promise<(RaftHello | undefined)[]> {
+  private async askListed(): Promise<(RaftHello | undefined)[]> {
     const { otherReplicas, ownAddress } = this.options;
     const answers = await Promise.all(otherReplicas.map((address) => this.ask(address)));
     const addresses = [ownAddress, ...answers.map((answer) => answer?.address)];
@@ -333,7 +423,9 @@ export class ReplicaHost {
 
   private async ask(address: string): Promise<RaftHello | undefined> {
     const answer = await this.peers.hello(address);
-    if (answer) await this.inTurn(() => this.giveWay(answer));
+    if (!answer) return undefined;
+    this.directory?.note(answer);
+    await this.inTurn(() => this.giveWay(answer));
     return answer;
   }
 
@@ -344,7 +436,7 @@ export class ReplicaHost {
 
   private adopt(identity: ReplicaIdentity): ReplicaIdentity {
     this.identity = identity;
-    this.rollback = this.stoppedAt = undefined;
+    this.rollback = this.stoppedAt = this.openFailure = undefined;
     this.discardedMapVersion = 0;
     this.history?.accept();
     return identity;
@@ -366,6 +458,9 @@ export class ReplicaHost {
       onFollow,
       send: (replica, message) => {
         this.peers.send(replica, message);
+      },
+      onChanged: () => {
+        if (this.directory) this.greeting.request();
       },
       onFailed: (error) => {
         if (isDaosError(error, 'IO', 'NVME_IO')) void this.reopen(identity);
@@ -396,7 +491,7 @@ export class ReplicaHost {
 
   /** Followers send no packets to each other, so they witness each other's marks by greetings. */
   private async advanceMark(): Promise<void> {
-    if (this.options.otherReplicas.length === 0) return;
+    if (!this.directory && this.options.otherReplicas.length === 0) return;
     await this.history?.advance();
     this.greeting.request();
   }

@@ -6,8 +6,9 @@ import { RaftNode, type RaftFile, type RaftMemberChange, type RaftParams } from 
 
 import { Deferred } from '../harness/deferred.js';
 import { SystemDb } from '../system/system_db.js';
+import type { SystemState } from '../system/system_state.js';
 import type { ReplicaIdentity } from './identity.js';
-import { openReplicaFile } from './replica_file.js';
+import { openReplicaFile, stateAtEndOf } from './replica_file.js';
 import { SnapshotFolder } from './snapshots.js';
 
 /** The management service's own times: a leader that is lost has a successor after two to four seconds. */
@@ -30,6 +31,8 @@ export interface SystemReplicaOptions {
   /** This replica leads, and its database holds all that was committed before. */
   readonly onLead: (replica: SystemReplica) => void;
   readonly onFollow: () => void;
+  /** The leader or the voters are others, as far as this replica knows. */
+  readonly onChanged?: () => void;
   /** See `failure`. */
   readonly onFailed?: (error: Error) => void;
   readonly send: (replica: string, message: Uint8Array) => void;
@@ -41,7 +44,9 @@ export class SystemReplica {
   readonly db: SystemDb;
   private readonly node: RaftNode;
   private readonly led = new Deferred<undefined>();
+  private readonly stateAtOpen: SystemState;
   private wasCurrent = false;
+  private changes = 0;
   private stopReason: Error | undefined;
   private closing: Promise<void> | undefined;
 
@@ -53,6 +58,7 @@ export class SystemReplica {
   ) {
     const { log, identity, onFollow, onLead, params, clock, send, afterWrite } = options;
     this.db = db;
+    this.stateAtOpen = stateAtEndOf(file, db);
     this.node = new RaftNode({
       id: identity.replica,
       storage: file,
@@ -68,6 +74,7 @@ export class SystemReplica {
         following: onFollow,
         changed: () => {
           log.info(`management service: leader ${this.leader ?? 'unknown'}, replicas ${this.voters.join(', ')}`);
+          options.onChanged?.();
         },
         failed: (error) => {
           this.stopReason = error;
@@ -81,6 +88,7 @@ export class SystemReplica {
 
   static async open(options: SystemReplicaOptions): Promise<SystemReplica> {
     const { folder, identity, log } = options;
+    let replica: SystemReplica;
     const db: SystemDb = new SystemDb((entry) => replica.propose(entry));
     const snapshots = new SnapshotFolder(folder);
     let isSnapshotDue = false;
@@ -96,7 +104,12 @@ export class SystemReplica {
       if (!isSnapshotDue) queueMicrotask(saveSnapshot);
       isSnapshotDue = true;
     });
-    const replica = new SystemReplica(options, db, file, snapshots);
+    try {
+      replica = new SystemReplica(options, db, file, snapshots);
+    } catch (error) {
+      await file.close();
+      throw error;
+    }
     return replica;
   }
 
@@ -120,6 +133,14 @@ export class SystemReplica {
   get voters(): readonly string[] {
     return this.node.members();
   }
+  /** A change of the voters is not committed yet. */
+  get isChanging(): boolean {
+    return this.changes > 0;
+  }
+  /** The most that this copy can tell, also without a leader. It may be outdated, or include changes that were never committed. */
+  get latestState(): SystemState {
+    return this.isReadable || this.db.version > this.stateAtOpen.version ? this.db.state : this.stateAtOpen;
+  }
   /** What replicas compare their copies by. */
   get position(): Pick<RaftCopy, 'lastTerm' | 'lastIndex' | 'voters' | 'mapVersion'> {
     const { term, index } = this.node.lastEntry;
@@ -142,7 +163,8 @@ export class SystemReplica {
 
   /** Adds or removes one replica; resolves when a majority has it in its log. */
   change(change: RaftMemberChange): Promise<void> {
-    return this.node.changeMembers(change);
+    this.changes++;
+    return this.node.changeMembers(change).finally(() => this.changes--);
   }
 
   /** Asks another replica to lead; nothing when this one does not. */

@@ -46,9 +46,21 @@ function mayJoin(self: ReplicaIdentity, answer: RaftHello): boolean {
   return answer.database === '' || (answer.database === self.database && answer.generation === self.generation);
 }
 
+/** `isSettled`: no further look is needed until something happens. */
+export interface VoterStep {
+  readonly change: VoterChange | undefined;
+  readonly isSettled: boolean;
+}
+
+/** Not settled while a configured replica has no vote, or another replica has one. */
+export function listedVoterStep(view: VoterView): VoterStep {
+  const isSettled = view.voters.length === view.answers.length + 1 && view.answers.every((answer) => answer !== undefined);
+  return { change: nextVoterChange(view), isSettled };
+}
+
 export interface VoterKeeperOptions {
   readonly log: ControlLog;
-  readonly look: () => Promise<VoterView>;
+  readonly look: () => Promise<VoterStep>;
   readonly change: (change: VoterChange) => Promise<void>;
 }
 
@@ -61,11 +73,9 @@ export class VoterKeeper extends Upkeep {
     });
   }
 
-  /** False while a configured replica has no vote, or somebody else has one. */
   private async step(): Promise<boolean> {
-    const view = await this.keeper.look();
-    const change = nextVoterChange(view);
-    if (!change) return view.voters.length === view.answers.length + 1 && view.answers.every((answer) => answer !== undefined);
+    const { change, isSettled } = await this.keeper.look();
+    if (!change) return isSettled;
     await this.keeper.change(change);
     this.keeper.log.info(
       'add' in change ? `replica ${change.add} is now a voting member` : `replica ${change.remove} is no longer a voting member`,

@@ -1,6 +1,6 @@
 import { NotLeaderError, NotReplicaError, Sentinel, type ControlLog, type RpcTransport } from '@daos/control';
 import { DaosError } from '@daos/common';
-import { errorMessage, type Clock } from '@daos/gurt';
+import { errorMessage, systemClock, type Clock } from '@daos/gurt';
 import type { RaftParams } from '@daos/rdb';
 import type { DatabaseRollbackResp } from '@daos/proto/mgmt/rollback';
 import { JoinResp_State, type JoinReq } from '@daos/proto/mgmt/svc';
@@ -11,7 +11,9 @@ import { faultDatabaseRolledBack } from '../faults.js';
 import type { JoinOutcome } from '../harness/instance.js';
 import { ReplicaHost } from '../replica/replica_host.js';
 import type { SystemReplica } from '../replica/system_replica.js';
-import { VoterKeeper } from '../replica/voters.js';
+import { voterCountOf } from '../replica/voter_plan.js';
+import { VoterWatch } from '../replica/voter_watch.js';
+import { VoterKeeper, listedVoterStep } from '../replica/voters.js';
 import { fabricSecretOf, makeFabricSecret } from './fabric_secret.js';
 import { GroupUpdater, type GroupSender } from './group_updater.js';
 import { JoinBatches, type Joined } from './join_batches.js';
@@ -24,7 +26,7 @@ import { SystemOp } from './system_state.js';
 const UNFORMATTED = `${Sentinel.UNINITIALIZED}; if it has run before, check that its disks are mounted`;
 
 export interface ManagementServiceOptions {
-  /** `host:port` of all replicas. */
+  /** `host:port` of all replicas; with `voterTarget`, of the servers to ask first. */
   readonly replicas: readonly string[];
   readonly voterTarget?: VoterTarget | undefined;
   /** Which of them this server is; undefined: none. */
@@ -63,8 +65,9 @@ export interface ManagementServiceOptions {
  * 4. `close` ends its part; others go on.
  */
 export class ManagementService {
-  private readonly host: ReplicaHost | undefined;
+  readonly host: ReplicaHost | undefined;
   private readonly voters: VoterKeeper;
+  private voterWatch: VoterWatch | undefined;
   private needsFormat = false;
   private hasSteppedUp = false;
   /** Counts gains and losses of leadership: a step-up that was overtaken ends without effect. */
@@ -77,11 +80,12 @@ export class ManagementService {
     const { log, ownAddress } = options;
     this.groupUpdater = new GroupUpdater(() => this.localDb?.state, options.groupSender, log);
     this.host =
-      options.ownReplica === undefined
+      options.ownReplica === undefined && !options.voterTarget
         ? undefined
         : new ReplicaHost({
             ...options,
-            otherReplicas: this.otherReplicas,
+            followsMembers: options.voterTarget !== undefined,
+            otherReplicas: options.replicas.filter((replica) => replica !== options.ownReplica),
             isFounder: options.replicas[0] === options.ownReplica,
             notLeader: () => this.notLeader(),
             onLead: (replica) => {
@@ -104,17 +108,36 @@ export class ManagementService {
     });
     this.voters = new VoterKeeper({
       log,
-      look: async () => this.requireHost().view(),
-      change: async (change) => this.requireReplicaNode().change(change),
+      look: async () =>
+        this.voterWatch ? { change: await this.voterWatch.next(), isSettled: false } : listedVoterStep(await this.requireHost().view()),
+      change: async (change) => {
+        await this.requireReplicaNode().change(change);
+        if ('remove' in change) await this.voterWatch?.dismiss(change.remove);
+      },
     });
   }
 
+  /** The servers that callers should ask: the voters, or the configured ones where those are fixed or not all known. */
   get replicas(): readonly string[] {
-    return this.options.replicas;
+    const voters = this.host?.directory?.voters.map(({ address }) => address) ?? [];
+    if (voters.length > 0 && !voters.includes('')) return voters;
+    return [...new Set([...voters.filter((address) => address !== ''), ...this.options.replicas])];
   }
   /** Those of them that are not this server. */
   get otherReplicas(): readonly string[] {
-    return this.options.replicas.filter((replica) => replica !== this.options.ownReplica);
+    const { ownReplica, ownAddress } = this.options;
+    return this.replicas.filter((replica) => replica !== ownReplica && replica !== ownAddress);
+  }
+  /** No other server can have the database. */
+  get isOnlyReplica(): boolean {
+    return this.runsReplica && this.otherReplicas.length === 0 && (!this.options.voterTarget || this.host?.hasVote === true);
+  }
+  /** How many replicas should vote; 0 if this server cannot tell. */
+  get votersExpected(): number {
+    const { voterTarget, replicas } = this.options;
+    if (!voterTarget) return this.runsReplica ? replicas.length : 0;
+    const serving = this.localDb?.state.members.filter(isAvailable);
+    return serving ? voterCountOf(voterTarget, new Set(serving.map(({ address }) => address)).size) : 0;
   }
   get ownAddress(): string {
     return this.options.ownAddress;
@@ -178,7 +201,7 @@ export class ManagementService {
   /** A database that nobody else has, and that failed: callers would look for its leader until their time is up. */
   private refuseWhenStopped(): void {
     const failure = this.host?.replica?.failure;
-    if (!failure || this.otherReplicas.length > 0) return;
+    if (!failure || !this.isOnlyReplica) return;
     throw new Error(
       `the system database has stopped (${failure.message}): repair its disk; if the error remains, see the log of daos_server, and restart it`,
     );
@@ -186,13 +209,13 @@ export class ManagementService {
 
   /** The database if this server holds a copy that may be read. After a relocation, that is once the leader has removed the old addresses. */
   get localDb(): SystemDb | undefined {
-    const replica = this.host?.replica;
+    const replica = this.host?.directory && !this.host.hasVote ? undefined : this.host?.replica;
     return replica?.isReadable && !isRelocated(replica.db.state, this.options) ? replica.db : undefined;
   }
 
   private notLeader(): Error {
     if (this.host?.awaitsAcceptance) return faultDatabaseRolledBack();
-    return new NotLeaderError(this.leaderAddress, this.options.replicas);
+    return new NotLeaderError(this.leaderAddress, this.replicas);
   }
 
   /**
@@ -220,7 +243,7 @@ export class ManagementService {
     const answer = await this.requireHost().hello(caller);
     if (answer.replica === '' && !this.needsFormat) throw new Error(Sentinel.RAFT_UNAVAILABLE);
     // A server can get a new replica without any engine joining.
-    if (this.hasSteppedUp && !this.host?.replica?.voters.includes(caller.replica)) this.voters.request();
+    if (this.hasSteppedUp && !this.voterWatch && !this.host?.replica?.voters.includes(caller.replica)) this.voters.request();
     return answer;
   }
 
@@ -249,7 +272,9 @@ export class ManagementService {
     const { replica } = this.requireHost();
     if (replica) return replica;
     if (this.host?.loss) throw this.host.loss;
-    if (this.host?.isWaiting) throw this.notLeader();
+    // A server without a copy may know of a leader that is gone; the voters know better.
+    if (this.host?.isWaiting)
+      throw this.host.directory && !this.host.awaitsAcceptance ? new NotReplicaError(this.replicas) : this.notLeader();
     throw new Error(this.needsFormat ? UNFORMATTED : Sentinel.RAFT_UNAVAILABLE);
   }
 
@@ -279,8 +304,17 @@ export class ManagementService {
     this.hasSteppedUp = true;
     log.info(`MS leader running on ${ownAddress}`);
     this.groupUpdater.start();
+    this.voterWatch = this.watchVoters(replica);
     this.voters.start();
     onStepUp();
+  }
+
+  private watchVoters({ db }: SystemReplica): VoterWatch | undefined {
+    const { voterTarget: target, raftClock: clock = systemClock } = this.options;
+    const { directory, peers } = this.requireHost();
+    return (
+      target && directory && new VoterWatch({ target, directory, clock, self: () => peers.introduction(), members: () => db.state.members })
+    );
   }
 
   private stepDown(): void {

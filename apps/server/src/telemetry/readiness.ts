@@ -30,7 +30,7 @@ async function managementProblems(context: ServerContext): Promise<string[]> {
   const { down } = await msHealth(context);
   if (down.length > 0) return down.map((address) => `management service: the replica at ${address} is down or has no database`);
   const voters = ms.voterAddresses.length;
-  return ms.runsReplica && voters < ms.replicas.length ? [`management service: ${voters} of ${ms.replicas.length} replicas vote`] : [];
+  return voters < ms.votersExpected ? [`management service: ${voters} of ${ms.votersExpected} replicas vote`] : [];
 }
 
 async function poolProblems(client: ControlClient): Promise<string[]> {

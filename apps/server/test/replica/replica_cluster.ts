@@ -10,6 +10,7 @@ import { JoinReq } from '@daos/proto/mgmt/svc';
 import type { RaftHello, RaftPacket } from '@daos/proto/raft/transport';
 import { RaftFile, StorageHistory } from '@daos/rdb';
 
+import type { VoterTarget } from '../../src/config/server_config.js';
 import { ManagementService } from '../../src/system/management_service.js';
 import { RANK_NONE } from '../../src/system/member.js';
 
@@ -30,6 +31,8 @@ export class ReplicaCluster {
   readonly hellos = new Map<string, number>();
   /** Engines that do not run, by UUID. */
   readonly idle = new Set<string>();
+  /** UUIDs of the engines that have joined, by server. */
+  readonly engines = new Map<string, string[]>();
   /** Servers whose storage holds pools. */
   readonly withPools = new Set<string>();
   /** What leaders did: `<address> up`. */
@@ -52,12 +55,13 @@ export class ReplicaCluster {
   private constructor(
     count: number,
     private readonly log: ControlLog,
+    private readonly voterTarget: VoterTarget | undefined,
   ) {
     this.addresses = Array.from({ length: count }, (_, index) => `10.0.0.${index + 1}:10001`);
   }
 
-  static async create(count: number): Promise<ReplicaCluster> {
-    return new ReplicaCluster(count, await ControlLog.open({ file: '/dev/null', mask: 'ERROR' }));
+  static async create(count: number, voterTarget?: VoterTarget): Promise<ReplicaCluster> {
+    return new ReplicaCluster(count, await ControlLog.open({ file: '/dev/null', mask: 'ERROR' }), voterTarget);
   }
 
   folder(address: string): string {
@@ -75,6 +79,8 @@ export class ReplicaCluster {
   listen(address: string, replicas: readonly string[] = this.addresses): ManagementService {
     const service = new ManagementService({
       replicas,
+      voterTarget: this.voterTarget,
+      engineUuids: () => this.engines.get(address) ?? [],
       ownReplica: replicas.find((replica) => replica === address),
       ownAddress: address,
       sys: 'daos_server',
@@ -117,7 +123,9 @@ export class ReplicaCluster {
       addr: address,
       srvFaultDomain: `/${address.replace(':', '.')}`,
     });
-    return (await leader.join(request, address)).rank;
+    const { rank } = await leader.join(request, address);
+    this.engines.set(address, [...(this.engines.get(address) ?? []), request.uuid]);
+    return rank;
   }
 
   /** The one that leads and can be reached. */

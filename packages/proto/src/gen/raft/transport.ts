@@ -25,7 +25,25 @@ export interface RaftHello {
   witnessed: bigint;
   isLeader: boolean;
   gap: RaftMarkGap | undefined;
-  copy: RaftCopy | undefined;
+  copy:
+    | RaftCopy
+    | undefined;
+  /** UUIDs of the sender's engines that have a rank. */
+  engines: string[];
+  /** Its copy cannot be read. */
+  isDamaged: boolean;
+  /** The rest only in a reply, with mgmt_svc_voters. The voters, unless the caller belongs to another system. */
+  voters: RaftVoter[];
+  /** It holds no copy, but its storage has pools. */
+  hasPools: boolean;
+  /** From the leader: the caller has a copy but no vote, and should discard the copy. */
+  isDismissed: boolean;
+}
+
+export interface RaftVoter {
+  replica: string;
+  /** Empty if unknown. */
+  address: string;
 }
 
 /** The sender's storage never had a mark between these two, which are the last before its start and the first after it. */
@@ -59,7 +77,11 @@ export interface RaftPacket {
   message: Buffer;
   /** As in RaftHello. */
   mark: bigint;
-  gap: RaftMarkGap | undefined;
+  gap:
+    | RaftMarkGap
+    | undefined;
+  /** Name of the receiving replica. */
+  to: string;
 }
 
 export interface RaftAck {
@@ -77,6 +99,11 @@ function createBaseRaftHello(): RaftHello {
     isLeader: false,
     gap: undefined,
     copy: undefined,
+    engines: [],
+    isDamaged: false,
+    voters: [],
+    hasPools: false,
+    isDismissed: false,
   };
 }
 
@@ -117,6 +144,21 @@ export const RaftHello: MessageFns<RaftHello> = {
     }
     if (message.copy !== undefined) {
       RaftCopy.encode(message.copy, writer.uint32(170).fork()).join();
+    }
+    for (const v of message.engines) {
+      writer.uint32(178).string(v!);
+    }
+    if (message.isDamaged !== false) {
+      writer.uint32(184).bool(message.isDamaged);
+    }
+    for (const v of message.voters) {
+      RaftVoter.encode(v!, writer.uint32(194).fork()).join();
+    }
+    if (message.hasPools !== false) {
+      writer.uint32(200).bool(message.hasPools);
+    }
+    if (message.isDismissed !== false) {
+      writer.uint32(208).bool(message.isDismissed);
     }
     return writer;
   },
@@ -214,6 +256,46 @@ export const RaftHello: MessageFns<RaftHello> = {
             message.copy = RaftCopy.decode(reader, reader.uint32());
             continue;
           }
+          case 22: {
+            if (tag !== 178) {
+              break;
+            }
+
+            message.engines.push(reader.string());
+            continue;
+          }
+          case 23: {
+            if (tag !== 184) {
+              break;
+            }
+
+            message.isDamaged = reader.bool();
+            continue;
+          }
+          case 24: {
+            if (tag !== 194) {
+              break;
+            }
+
+            message.voters.push(RaftVoter.decode(reader, reader.uint32()));
+            continue;
+          }
+          case 25: {
+            if (tag !== 200) {
+              break;
+            }
+
+            message.hasPools = reader.bool();
+            continue;
+          }
+          case 26: {
+            if (tag !== 208) {
+              break;
+            }
+
+            message.isDismissed = reader.bool();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -241,6 +323,78 @@ export const RaftHello: MessageFns<RaftHello> = {
     message.isLeader = object.isLeader ?? false;
     message.gap = (object.gap !== undefined && object.gap !== null) ? RaftMarkGap.fromPartial(object.gap) : undefined;
     message.copy = (object.copy !== undefined && object.copy !== null) ? RaftCopy.fromPartial(object.copy) : undefined;
+    message.engines = object.engines?.map((e) => e) || [];
+    message.isDamaged = object.isDamaged ?? false;
+    message.voters = object.voters?.map((e) => RaftVoter.fromPartial(e)) || [];
+    message.hasPools = object.hasPools ?? false;
+    message.isDismissed = object.isDismissed ?? false;
+    return message;
+  },
+};
+
+function createBaseRaftVoter(): RaftVoter {
+  return { replica: "", address: "" };
+}
+
+export const RaftVoter: MessageFns<RaftVoter> = {
+  encode(message: RaftVoter, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.replica !== "") {
+      writer.uint32(10).string(message.replica);
+    }
+    if (message.address !== "") {
+      writer.uint32(18).string(message.address);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): RaftVoter {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseRaftVoter();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.replica = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.address = reader.string();
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<RaftVoter>): RaftVoter {
+    return RaftVoter.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<RaftVoter>): RaftVoter {
+    const message = createBaseRaftVoter();
+    message.replica = object.replica ?? "";
+    message.address = object.address ?? "";
     return message;
   },
 };
@@ -464,6 +618,7 @@ function createBaseRaftPacket(): RaftPacket {
     message: Buffer.alloc(0),
     mark: 0n,
     gap: undefined,
+    to: "",
   };
 }
 
@@ -495,6 +650,9 @@ export const RaftPacket: MessageFns<RaftPacket> = {
     }
     if (message.gap !== undefined) {
       RaftMarkGap.encode(message.gap, writer.uint32(162).fork()).join();
+    }
+    if (message.to !== "") {
+      writer.uint32(170).string(message.to);
     }
     return writer;
   },
@@ -576,6 +734,14 @@ export const RaftPacket: MessageFns<RaftPacket> = {
             message.gap = RaftMarkGap.decode(reader, reader.uint32());
             continue;
           }
+          case 21: {
+            if (tag !== 170) {
+              break;
+            }
+
+            message.to = reader.string();
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -601,6 +767,7 @@ export const RaftPacket: MessageFns<RaftPacket> = {
     message.message = object.message ?? Buffer.alloc(0);
     message.mark = (object.mark !== undefined && object.mark !== null) ? BigInt(object.mark) : 0n;
     message.gap = (object.gap !== undefined && object.gap !== null) ? RaftMarkGap.fromPartial(object.gap) : undefined;
+    message.to = object.to ?? "";
     return message;
   },
 };
