@@ -2,7 +2,7 @@ import type { Configuration } from '../../plan.js';
 import type { Operation } from '../operation.js';
 
 /** The pool may refuse, and wide groups of new objects may not fit any more. */
-const TOO_FEW_TARGETS = /dmg pool .*DER_(RF|BUSY)|fault domains|targets in service/s;
+const TOO_FEW_TARGETS = /dmg pool .*DER_(RF|BUSY)|the drain would lower the redundancy|fault domains|targets in service/s;
 
 /** Takes a rank or one of its targets out of the pool, until the round ends. */
 function removal(verb: string, applies: (configuration: Configuration) => boolean): Operation {
