@@ -268,8 +268,14 @@ it(
     const oid = await mixed.runClient(old, STORE);
     await Promise.all([0, 1, 2].map((server) => mixed.stopServer(server)));
     mixed.checkouts.fill(WORKSPACE, 0, 2);
-    for (const server of [0, 1]) mixed.startServer(server);
-    await until(async () => /\[\d[-,]\d\]\s+Joined/.test(await mixed.dmg('system', 'query')), 200);
+    // The system database still shows the ranks as joined, since no leader has seen them stop.
+    const starts = async (server: number): Promise<number> => (await mixed.serverLog(server)).split('engine 0 is ready').length;
+    const restart = async (server: number): Promise<void> => {
+      const before = await starts(server);
+      mixed.startServer(server);
+      await until(async () => (await starts(server)) > before, 200);
+    };
+    await Promise.all([0, 1].map(restart));
     mixed.startServer(2);
     await until(async () => REMEDY.test(await mixed.dmg('system', 'query', '--verbose')), 500);
     await mixed.change(2, WORKSPACE);
