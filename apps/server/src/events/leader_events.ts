@@ -71,7 +71,8 @@ async function updateReplicas(event: RASEvent, db: SystemDb): Promise<void> {
   if (event.extendedInfo?.$case !== 'poolSvcInfo') return;
   const { svcReps, version } = event.extendedInfo.value;
   await db.updatePool(event.poolUuid.toLowerCase(), (pool) => {
-    if (pool.state === 'Destroying' || Number(version) <= pool.replicasVersion) return undefined;
+    // The version is the leader's term, in which the replicas can change several times.
+    if (pool.state === 'Destroying' || Number(version) < pool.replicasVersion) return undefined;
     return { replicas: svcReps, replicasVersion: Number(version) };
   });
 }

@@ -3,6 +3,8 @@ import { RASEvent } from '@daos/proto/shared/event';
 
 import { applyEventOnLeader } from '../../src/events/leader_events.js';
 import { RasId, RasSeverity } from '../../src/events/ras_event.js';
+import type { ManagementService } from '../../src/system/management_service.js';
+import { SystemDb } from '../../src/system/system_db.js';
 import { ReplicaCluster } from './replica_cluster.js';
 
 it('a report of a dead rank counts only while its reporter is in the group, and has not started again', async () => {
@@ -45,4 +47,16 @@ it('a restart of a server logs no error, but the death of an engine does', async
   } finally {
     await cluster.remove();
   }
+});
+
+it('records each change of the replicas of a pool service within one term, and none of an earlier term', async () => {
+  const db = new SystemDb(async (entry) => db.apply(entry));
+  const uuid = '11111111-1111-4111-8111-111111111111';
+  await db.addPool({ uuid, label: 'tank', state: 'Ready', replicas: [0], replicasVersion: 0, ranks: [0, 1, 2], tierBytes: [1, 1], lastUpdate: '' });
+  const ms = { requireLeader: () => db } as ManagementService;
+  for (const [version, ...svcReps] of [[2, 0, 1], [2, 1], [1, 2]]) {
+    const extendedInfo = { $case: 'poolSvcInfo', value: { svcReps, version: BigInt(version!) } } as const;
+    await applyEventOnLeader(RASEvent.fromPartial({ id: RasId.POOL_REPLICAS_UPDATED, poolUuid: uuid, extendedInfo }), ms, {} as ControlLog);
+  }
+  expect(db.state.poolByUuid(uuid)?.replicas).toEqual([1]);
 });
