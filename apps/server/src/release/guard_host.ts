@@ -81,5 +81,6 @@ async function stopEngine({ hosts, events, log }: ServerContext, engine: Running
   const [result] = await hosts.onMembers('StopRanks', [engine], true);
   if (result?.errored !== false) return log.error(`${reason}; cannot stop rank ${rank}: ${result?.msg ?? 'its server does not know it'}`);
   const text = `rank ${rank} was stopped: ${reason}`;
-  events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, { rank, incarnation }));
+  // A leader drops the report of a death on another host.
+  events.publish(rasEvent(RasId.ENGINE_STOPPED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, { rank, incarnation }));
 }
