@@ -64,17 +64,16 @@ describe('dmg system replace', () => {
   }
 
   async function restart(): Promise<void> {
-    await daos.close();
-    await temp.system.killAll();
-    await temp.system.start();
-    daos = await daosInit({ agentDir: temp.system.agentDir });
+    await temp.system.killServer(0);
+    temp.system.startServer(0);
+    await until(async () => (await attempt('system query')).code === 0, 500);
   }
 
   const ALL = ['three plain', 'three everywhere', 'three replicas', 'three coded', 'one plain'];
   const REDUNDANT = ['three replicas', 'three coded'];
 
   beforeAll(async () => {
-    temp = await TempSystem.start({ engines: 6, targets: 1, size: 1_200_000_000n });
+    temp = await TempSystem.start({ engines: 6, targets: 1, size: 1_200_000_000n, engineEnv: { CRT_EVENT_DELAY: '10' } });
     await dmg('pool destroy --recursive --force tank');
     await dmg('pool create --scm-size=64MiB --nvme-size=128MiB --ranks=0-2 three');
     await dmg('pool create --scm-size=64MiB --nvme-size=128MiB --ranks=1 one');
