@@ -5,6 +5,7 @@ import { join } from 'node:path';
 import { isDaosError } from '@daos/common';
 import { startEngine, type RunningEngine } from '@daos/engine';
 import { configureLogging, getLogger, optimizeSooner, steadyOutput } from '@daos/gurt';
+import { INSPECT_FLAG } from '@daos/mgmt/rpc';
 
 import { engineOptions } from './options.js';
 
@@ -57,6 +58,12 @@ function dumpState(): void {
 }
 
 async function main(): Promise<number> {
+  if (process.argv[2] === INSPECT_FLAG) {
+    // Standard output carries the result.
+    configureLogging({ mask: 'CRIT' });
+    await (await import('./inspect.js')).inspectPools(process.argv.slice(3));
+    return 0;
+  }
   process.umask(0o002);
   steadyOutput();
   // daos_server logs at INFO unless told otherwise; threads read the same variable.

@@ -61,6 +61,24 @@ const editFields = {
   containerLabel: f.nullable(f.struct({ container: f.uuid, label: f.nullable(f.str) })),
 };
 
+const redundancyFields = {
+  uuid: f.uuid,
+  label: f.nullable(f.str),
+  redundancyFactor: f.u32,
+  redundancyLevel: f.u32,
+  tolerance: f.int,
+  healthyVersion: f.u32,
+};
+
+const { shards: _shards, containers: _containers, ...serviceClueFields } = clueFields;
+const storedPoolFields = { ...serviceClueFields, /** By the replica. */ redundancy: f.array(f.struct(redundancyFields)) };
+
+/** What a rank's metadata directory says of a pool and its service, without the shards. */
+export type StoredPool = MessageOf<typeof storedPoolFields>;
+export const STORED_POOL = messageCodec(storedPoolFields);
+/** `daos_engine --inspect-pools STORAGE RANK POOL...` prints a line for each pool: a `STORED_POOL` in base64, or nothing while it keeps changing. */
+export const INSPECT_FLAG = '--inspect-pools';
+
 /** What one rank stores of a pool. */
 export type PoolClue = MessageOf<typeof clueFields>;
 /** One target's shard of a pool. */
@@ -165,6 +183,16 @@ export const CheckRpc = {
     index: 8,
     callers: 'servers',
     request: { pool: f.uuid, map: f.struct(mapFields), term: f.int, svcRanks: f.array(f.u32) },
+    reply: {},
+  }),
+  /** As `SERVICE_EDIT`: records the rank's excluded targets as absent, so that the pool trusts their data when they return. */
+  RANK_TRUST: defineRpc({
+    name: 'CHK_RANK_TRUST',
+    module: MODULE,
+    version: VERSION,
+    index: 9,
+    callers: 'servers',
+    request: { pool: f.uuid, rank: f.u32 },
     reply: {},
   }),
 } as const;

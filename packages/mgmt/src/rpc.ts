@@ -9,6 +9,9 @@ export {
   type ReplicaClue,
   type ServiceEdit,
   type ServiceMetadata,
+  INSPECT_FLAG,
+  STORED_POOL,
+  type StoredPool,
 } from './check_rpc.js';
 
 const MODULE = 1;

@@ -1,8 +1,10 @@
-import { CONTAINER_LABEL_NOT_SET, ContProp, uuidFromBytes, type Uuid } from '@daos/common';
-import { decodeText, decodeUuid, encodeUuid } from '@daos/pool/ds';
+import { CONTAINER_LABEL_NOT_SET, ContProp, uuidFromBytes, type PoolMap, type Uuid } from '@daos/common';
+import { decodeText, decodeUuid, encodeUuid, type ContainerState } from '@daos/pool/ds';
 import type { RdbQueries, RdbTx } from '@daos/rdb';
 
 import { contLabel, contNumber, contPropsStore } from './cont_props.js';
+import { contHealthyVersion } from './redundancy.js';
+import { contTolerance } from './tolerance.js';
 import { PATH_CONTS, PATH_CUUIDS, PATH_LEFTOVERS, contPath, labelKey } from './layout.js';
 
 /** Far more object IDs than clients allocate while a replica lags. */
@@ -28,6 +30,20 @@ export function contCatalog(state: RdbQueries): ContCatalog {
   const ranks = state.exists(PATH_LEFTOVERS) ? [...state.childKeys(PATH_LEFTOVERS)] : [];
   const leftovers = ranks.flatMap((rank) => [...state.iterate([...PATH_LEFTOVERS, rank])]);
   return { containers, labels: labelIndex(state), destroyed: [...new Set(leftovers.map(({ key }) => uuidFromBytes(key)))] };
+}
+
+/** What decides how many failures a container survives. */
+export function contRedundancy(
+  state: RdbQueries,
+  map: PoolMap,
+  uuid: Uuid,
+): Pick<ContainerState, 'redundancyFactor' | 'redundancyLevel' | 'tolerance' | 'healthyVersion'> {
+  return {
+    redundancyFactor: Number(contNumber(state, uuid, ContProp.REDUN_FAC)),
+    redundancyLevel: Number(contNumber(state, uuid, ContProp.REDUN_LVL)),
+    tolerance: contTolerance(state, map, uuid),
+    healthyVersion: contHealthyVersion(state, uuid),
+  };
 }
 
 /** Queues that `label` is the container's only label, in its property and in the index. A container that does not exist gets none. */

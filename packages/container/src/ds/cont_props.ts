@@ -166,7 +166,7 @@ export function contPropsGet(tx: RdbTx, container: Uuid, numbers: readonly numbe
 }
 
 /** A property that is a number. */
-export function contNumber(tx: RdbTx, container: Uuid, number: number): bigint {
+export function contNumber(tx: RdbQueries, container: Uuid, number: number): bigint {
   const value = get(tx, contPath(container), number);
   if (typeof value !== 'bigint') throw new DaosError('DF_INVAL', `property ${number} of container ${container} is not a number`);
   return value;

@@ -29,7 +29,7 @@ import type { PoolContainer } from '@daos/pool/rpc';
 import { RDB_ROOT, rdbIntegerOf, type RdbTx } from '@daos/rdb';
 
 import type { ContChecksum, ContInfo } from '../types.js';
-import { contSkipOids } from './catalog.js';
+import { contRedundancy, contSkipOids } from './catalog.js';
 import { contLabel, contNumber } from './cont_props.js';
 import {
   ContKey,
@@ -49,14 +49,14 @@ import type { UsageReport, UsageRequest } from './quota/reports.js';
 import { ContQuotas } from './quota/cont_quotas.js';
 import { mdTimesDecode, mdTimesEncode, selectHandles, type MdTimes, type StoredHandle } from './records.js';
 import { ContRecovery, contRecoveryBegin, contRecoveryEnd, contRecoveryState } from './recovery.js';
-import { contHealth, contHealthyVersion, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
+import { contHealth, contIsMarkedUnclean, contIsUnclean, contMarkUnclean, type ContHealth } from './redundancy.js';
 import { beginRestoredGeneration, generationOf } from './snapshot/generation.js';
 import { rewriteOf, rewriteState } from './snapshot/rewrite.js';
 import { RewriteGate } from './snapshot/rewrite_gate.js';
 import { RewriteStarts } from './snapshot/rewrite_starts.js';
 import { missedSnapshot } from './snapshot/schedule_plan.js';
 import { SnapshotScheduler } from './snapshot/scheduler.js';
-import { ToleranceReports, contExceedsTolerance, contTolerance, type ReportedTolerance } from './tolerance.js';
+import { ToleranceReports, contExceedsTolerance, type ReportedTolerance } from './tolerance.js';
 import { ContUndos } from './undo/cont_undos.js';
 import { noteClosedWriters, writerClosedAt } from './writers.js';
 
@@ -262,10 +262,7 @@ export class ContService implements PoolServiceExtension {
     return this.listContainers(tx).map(({ uuid, label }) => ({
       uuid,
       label,
-      redundancyFactor: Number(contNumber(tx, uuid, ContProp.REDUN_FAC)),
-      redundancyLevel: Number(contNumber(tx, uuid, ContProp.REDUN_LVL)),
-      tolerance: contTolerance(tx, map, uuid),
-      healthyVersion: contHealthyVersion(tx, uuid),
+      ...contRedundancy(tx, map, uuid),
       unclean: contIsUnclean(tx, map, uuid) ? uncleanAs(uuid) : undefined,
       isScrubDisabled: contNumber(tx, uuid, ContProp.SCRUBBER_DISABLED) !== 0n,
       missedSnapshot: missedSnapshot(this.scheduler.stateOf(tx, uuid)),

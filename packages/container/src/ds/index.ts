@@ -1,7 +1,7 @@
 export { dsContListUsage, dsContSetOwner } from './administration.js';
 export type { StripeEncoding } from './aggregate/encoding.js';
 export type { AggregationHold } from './aggregate/holds.js';
-export { contCatalog, contRelabel, contSkipOids, type ContCatalog } from './catalog.js';
+export { contCatalog, contRedundancy, contRelabel, contSkipOids, type ContCatalog } from './catalog.js';
 export { ContService, type ContGrant, type ContServiceHost } from './cont_service.js';
 export type { DsContHandle } from './handle.js';
 export { contModule, contModuleWith } from './module.js';

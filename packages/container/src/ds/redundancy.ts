@@ -13,7 +13,7 @@ import {
 } from '@daos/common';
 import { domainsMissingSince, isOutAfterFailure } from '@daos/pool/ds';
 import { revertedFailures } from '@daos/pool/internal';
-import type { RdbTx } from '@daos/rdb';
+import type { RdbQueries, RdbTx } from '@daos/rdb';
 
 import { ContStatusFlag } from '../types.js';
 import { contNumber, contPropsStore } from './cont_props.js';
@@ -98,7 +98,7 @@ function ranksOf(targets: readonly PoolTarget[]): string {
   return [...new Set(targets.map(({ rank }) => rank))].join(',');
 }
 
-export function contHealthyVersion(tx: RdbTx, container: Uuid): number {
+export function contHealthyVersion(tx: RdbQueries, container: Uuid): number {
   return contStatusUnpack(contNumber(tx, container, ContProp.STATUS)).mapVersion;
 }
 

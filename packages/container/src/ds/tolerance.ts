@@ -1,7 +1,7 @@
 import { f, messageCodec } from '@daos/cart';
 import { ComponentStatus, ContProp, STATUS_MOVING, type PoolMap, type Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
-import type { RdbTx } from '@daos/rdb';
+import type { RdbQueries, RdbTx } from '@daos/rdb';
 
 import { contNumber } from './cont_props.js';
 import { ContKey, contPath } from './layout.js';
@@ -19,7 +19,7 @@ const codec = messageCodec({ mapVersion: f.u32, failures: f.u32 });
  * The fault domains that a container may lose: its redundancy factor, or fewer if a rebuild had to put several shards of an object
  * into one domain. The end of each rebuild replaces that number; an earlier release left it in place when targets entered service.
  */
-export function contTolerance(tx: RdbTx, map: PoolMap, container: Uuid): number {
+export function contTolerance(tx: RdbQueries, map: PoolMap, container: Uuid): number {
   const factor = Number(contNumber(tx, container, ContProp.REDUN_FAC));
   const bytes = tx.lookup(contPath(container), ContKey.TOLERANCE);
   if (!bytes) return factor;

@@ -12,6 +12,8 @@ export { dsPoolSvcMap, dsPoolSvcOmit, dsPoolSvcReplace } from './membership/clie
 export { checkHasPlaces } from './membership/map_plan.js';
 export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';
+export { absencesUpdate } from './membership/absences.js';
+export { PoolDirectories } from './shard/storage.js';
 export { engineLevel } from './level/engines.js';
 export { dsPoolSvcLevel } from './level/status.js';
 export { revertedFailures } from './service/reverted_failures.js';

@@ -1,14 +1,14 @@
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
-import { DaosError, PoolMap, isDaosError, type Uuid } from '@daos/common';
+import { DaosError, isDaosError, type Uuid } from '@daos/common';
 import { CheckMethod, DrpcModule } from '@daos/drpc';
 import { type EngineModule, type ModuleInstance, type Xstream } from '@daos/engine';
 import { errorMessage } from '@daos/gurt';
 import { PoolStorage } from '@daos/pool/ds';
 
 import { CHK_RELAY_REPLY, CHK_RELAY_REQUEST, CHK_TIMEOUT_MS, CheckRpc, type PoolClue } from '../../check_rpc.js';
-import { damageOf } from './damage.js';
 import { CheckReplicas } from './replicas.js';
 import { SHARD_PLACE, ShardOp, startShards, type ShardContents, type ShardId, type ShardReset } from './shards.js';
+import { inspectMap } from './stored_pool.js';
 
 /**
  * Check mode: inspects and repairs this engine's storage for the checker, which runs in the leader of the management service. It is loaded
@@ -40,6 +40,7 @@ function startSystem(xs: Xstream): ModuleInstance {
   serve(CheckRpc.POOL_LIST, async () => ({ pools: await storage.list() }));
   serve(CheckRpc.POOL_INSPECT, async ({ pool }) => (storage.exists(pool) ? { clue: await inspect(xs, storage, replicas, pool) } : {}));
   serve(CheckRpc.SERVICE_EDIT, ({ pool, edit }) => replicas.edit(pool, edit).then(() => ({})));
+  serve(CheckRpc.RANK_TRUST, ({ pool, rank }) => replicas.trust(pool, rank).then(() => ({})));
   repair(CheckRpc.POOL_DESTROY, ({ pool }) => storage.remove(pool));
   repair(CheckRpc.CONT_DESTROY, (input) => xs.onTargets(ShardOp.DESTROY_CONTAINER, input));
   repair(CheckRpc.REPLICA_RETIRE, ({ pool }) => replicas.retire(pool));
@@ -68,17 +69,6 @@ async function inspect(xs: Xstream, storage: PoolStorage, replicas: CheckReplica
     containers: [...new Set(shards.flatMap(({ containers }) => containers))],
     ...(await replicas.inspect(pool)),
   };
-}
-
-async function inspectMap(storage: PoolStorage, pool: Uuid): Promise<Pick<PoolClue, 'known' | 'mapDamage'>> {
-  try {
-    const record = await storage.readMap(pool);
-    if (!record) return {};
-    const { version } = PoolMap.decode(record.map, record.mapVersion);
-    return { known: { map: { version, bytes: record.map }, term: record.term } };
-  } catch (error) {
-    return { mapDamage: damageOf(error) };
-  }
 }
 
 async function relay(xs: Xstream, method: number, body: Uint8Array): Promise<Uint8Array> {

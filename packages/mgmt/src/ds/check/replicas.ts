@@ -1,10 +1,12 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
-import type { Uuid } from '@daos/common';
+import { PoolMap, type Uuid } from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
 import { contCatalog, contRelabel, contSkipOids } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
 import { POOL_PATH_ROOT, PoolKey, decodeU32, encodeText, encodeU32, poolLabel, type PoolStorage } from '@daos/pool/ds';
+import { absencesUpdate } from '@daos/pool/internal';
 import { RdbReplica, RdbRouter, type RdbQueries, type RdbTx } from '@daos/rdb';
 import { RsvcRegistry, type RsvcLeader } from '@daos/rsvc';
 
@@ -46,17 +48,8 @@ export class CheckReplicas {
   }
 
   /** Reads the stopped replica, if the rank has one. */
-  async inspect(pool: Uuid): Promise<Pick<PoolClue, 'replica' | 'replicaDamage'>> {
-    const file = { path: this.storage.rdbPath(pool), uuid: pool };
-    if (!RdbReplica.exists(file.path)) return {};
-    try {
-      const { self, term, lastIndex, lastTerm, replicas } = await RdbReplica.glance(file);
-      if (self.rank !== this.xs.engine.rank) return { replicaDamage: `it was copied from rank ${self.rank}` };
-      const metadata = await RdbReplica.readLocal(file, readMetadata);
-      return { replica: { generation: self.generation, term, lastIndex, lastTerm, members: replicas, ...(metadata && { metadata }) } };
-    } catch (error) {
-      return { replicaDamage: damageOf(error) };
-    }
+  inspect(pool: Uuid): Promise<ReplicaInspection> {
+    return inspectReplica({ path: this.storage.rdbPath(pool), uuid: pool }, this.xs.engine.rank);
   }
 
   /** The state file sorts first: a log without it is not a replica. */
@@ -78,10 +71,7 @@ export class CheckReplicas {
 
   /** DER_NOTLEADER unless this replica leads. */
   async edit(pool: Uuid, edit: ServiceEdit): Promise<void> {
-    if (!this.services.ids().includes(pool)) await this.services.start(pool);
-    const service = this.services.lookup(pool);
-    await service.serve(async (_leader, term) => {
-      const { rdb } = service;
+    await this.asLeader(pool, async (rdb, term) => {
       const tx = await rdb.begin(term);
       queueEdit(tx, edit);
       const containers = edit.skipsObjectIds ? contCatalog(tx).containers : [];
@@ -95,6 +85,39 @@ export class CheckReplicas {
       const { error } = await rdb.modifyReplicas('remove', dropped);
       if (error) throw error;
     });
+  }
+
+  /** DER_NOTLEADER unless this replica leads. */
+  async trust(pool: Uuid, rank: number): Promise<void> {
+    await this.asLeader(pool, async (rdb, term) => {
+      const tx = await rdb.begin(term);
+      const map = readMap(tx);
+      const excluded = map ? PoolMap.decode(map.bytes, map.version).targetsOfRank(rank).filter(isExcluded) : [];
+      const absence = { rank, targets: excluded.map(({ id, failSeq }) => ({ id, failSeq })), attempts: 0, attemptedMs: 0 };
+      if (excluded.length > 0) absencesUpdate(tx, (absences) => [...absences.filter((other) => other.rank !== rank), absence]);
+      await tx.commit();
+    });
+  }
+
+  private async asLeader(pool: Uuid, work: (rdb: RdbReplica, term: number) => Promise<void>): Promise<void> {
+    if (!this.services.ids().includes(pool)) await this.services.start(pool);
+    const service = this.services.lookup(pool);
+    await service.serve((_leader, term) => work(service.rdb, term));
+  }
+}
+
+type ReplicaInspection = Pick<PoolClue, 'replica' | 'replicaDamage'>;
+
+/** Reads the files of a replica that does not run, if there are any. `rank` is the one whose storage they are in. */
+export async function inspectReplica(file: { readonly path: string; readonly uuid: Uuid }, rank: number): Promise<ReplicaInspection> {
+  if (!RdbReplica.exists(file.path)) return {};
+  try {
+    const { self, term, lastIndex, lastTerm, replicas } = await RdbReplica.glance(file);
+    if (self.rank !== rank) return { replicaDamage: `it was copied from rank ${self.rank}` };
+    const metadata = await RdbReplica.readLocal(file, readMetadata);
+    return { replica: { generation: self.generation, term, lastIndex, lastTerm, members: replicas, ...(metadata && { metadata }) } };
+  } catch (error) {
+    return { replicaDamage: damageOf(error) };
   }
 }
 

@@ -44,11 +44,57 @@ const MAP_FILE_VERSION = 1;
 
 export type PoolMapRecord = Omit<MessageOf<typeof mapFileFields>, 'magic' | 'layoutVersion'>;
 
+/** The pools in an engine's metadata directory, which can be read without the engine. */
+export class PoolDirectories {
+  constructor(private readonly storageDir: string) {}
+
+  dir(pool: Uuid): string {
+    return join(this.storageDir, pool);
+  }
+
+  rdbPath(pool: Uuid): string {
+    return join(this.dir(pool), 'rdb-pool');
+  }
+
+  exists(pool: Uuid): boolean {
+    return existsSync(this.dir(pool));
+  }
+
+  /** Pools on this engine. */
+  async list(): Promise<Uuid[]> {
+    const names = await readdir(this.storageDir).catch(emptyIfMissing);
+    return names.filter(isUuid);
+  }
+
+  /** Undefined when the rank has not got the map yet. DER_DF_INCOMPT for an unknown layout. */
+  async readMap(pool: Uuid): Promise<PoolMapRecord | undefined> {
+    const path = this.mapPath(pool);
+    if (!existsSync(path)) return undefined;
+    // the map must not revert in a power loss after it was served
+    await syncFolder(this.dir(pool));
+    const file = await open(path, 'r');
+    try {
+      const { magic, layoutVersion, ...record } = mapFileCodec.decode(await file.readFile());
+      if (magic !== MAP_FILE_MAGIC || layoutVersion !== MAP_FILE_VERSION) {
+        throw new DaosError('DF_INCOMPT', `${path} has layout ${magic} ${layoutVersion}; this release supports ${MAP_FILE_VERSION}`);
+      }
+      return record;
+    } finally {
+      await file.close();
+    }
+  }
+
+  protected mapPath(pool: Uuid): string {
+    return join(this.dir(pool), 'pool_map');
+  }
+}
+
 /** Folders of pools on this engine. */
-export class PoolStorage {
+export class PoolStorage extends PoolDirectories {
   readonly devices: DataDevices;
 
   constructor(private readonly engine: EngineInfo) {
+    super(engine.storageDir);
     this.devices = new DataDevices(engine);
   }
 
@@ -61,14 +107,6 @@ export class PoolStorage {
     return this.targets.filter((target) => !this.devices.isWithdrawn(target));
   }
 
-  dir(pool: Uuid): string {
-    return join(this.engine.storageDir, pool);
-  }
-
-  rdbPath(pool: Uuid): string {
-    return join(this.dir(pool), 'rdb-pool');
-  }
-
   /** `device`: another one than the target is bound to. */
   shard(pool: Uuid, target: number, device?: Uuid): ShardPlace {
     return { dir: join(this.dir(pool), `vos-${target}`), dataPath: this.dataPath(pool, target, device) };
@@ -76,16 +114,6 @@ export class PoolStorage {
 
   newbornShard(pool: Uuid, target: number): ShardPlace {
     return { dir: join(this.newborn(pool), `vos-${target}`), dataPath: this.dataPath(pool, target) };
-  }
-
-  exists(pool: Uuid): boolean {
-    return existsSync(this.dir(pool));
-  }
-
-  /** Pools on this engine. */
-  async list(): Promise<Uuid[]> {
-    const names = await readdir(this.engine.storageDir).catch(emptyIfMissing);
-    return names.filter(isUuid);
   }
 
   async listData(): Promise<PoolOnDevices[]> {
@@ -154,24 +182,6 @@ export class PoolStorage {
     await this.removeData(pool);
   }
 
-  /** Undefined when the rank has not got the map yet. DER_DF_INCOMPT for an unknown layout. */
-  async readMap(pool: Uuid): Promise<PoolMapRecord | undefined> {
-    const path = this.mapPath(pool);
-    if (!existsSync(path)) return undefined;
-    // the map must not revert in a power loss after it was served
-    await syncFolder(this.dir(pool));
-    const file = await open(path, 'r');
-    try {
-      const { magic, layoutVersion, ...record } = mapFileCodec.decode(await file.readFile());
-      if (magic !== MAP_FILE_MAGIC || layoutVersion !== MAP_FILE_VERSION) {
-        throw new DaosError('DF_INCOMPT', `${path} has layout ${magic} ${layoutVersion}; this release supports ${MAP_FILE_VERSION}`);
-      }
-      return record;
-    } finally {
-      await file.close();
-    }
-  }
-
   /** Sets blocks aside for the next map: a rank has no lease on a map that it has not stored, so a full disk must not prevent that. */
   async reserveMap(pool: Uuid): Promise<void> {
     await reserveReplacement(this.mapPath(pool));
@@ -184,10 +194,6 @@ export class PoolStorage {
     ).catch((error: unknown) => {
       throw diskError(error, `cannot store the map of pool ${pool}`);
     });
-  }
-
-  private mapPath(pool: Uuid): string {
-    return join(this.dir(pool), 'pool_map');
   }
 
   private newborn(pool: Uuid): string {
