@@ -35,7 +35,7 @@ const IO_THREADS_MIN = 8;
 const IO_THREADS_MAX = 256;
 
 /** The engine's program: `DAOS_ENGINE_PATH`, else the one of this installation. */
-function enginePath(): string {
+export function enginePath(): string {
   return process.env['DAOS_ENGINE_PATH'] ?? programScript('engine', 'daos_engine');
 }
 

@@ -361,6 +361,15 @@ export class ReplicaHost {
     });
   }
 
+  /** Makes this copy the only voter after the loss of the quorum. `others`: what the surviving replicas say of themselves. */
+  recover({ replica, generation }: Pick<RaftHello, 'replica' | 'generation'>, others: readonly RaftHello[]): Promise<void> {
+    return this.inTurn(async () => {
+      if (this.identity?.replica !== replica || this.identity.generation !== generation) return;
+      await this.prevail(others);
+      this.options.log.notice('the system database has lost its quorum, and continues from this copy');
+    });
+  }
+
   /** Begins a new generation with this copy. The others discard theirs when they hear of it. */
   private async prevail(replies: readonly RaftHello[]): Promise<void> {
     await this.stopReplica();

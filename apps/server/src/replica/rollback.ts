@@ -9,7 +9,7 @@ export interface SurveyedReplica {
   readonly hello: RaftHello | undefined;
 }
 
-type Copy = RaftCopy & Pick<RaftHello, 'replica' | 'address'>;
+export type Copy = RaftCopy & Pick<RaftHello, 'replica' | 'address'>;
 
 /** This server accepts rollbacks without a command. */
 export function isUnattended(): boolean {
@@ -53,7 +53,7 @@ function stateOf(database: string, hello: RaftHello | undefined): string {
 }
 
 /** Raft's order of logs, which holds only within one history. It is total, so that all replicas choose the same copy. */
-function mostRecentFirst(a: Copy, b: Copy): number {
+export function mostRecentFirst(a: Copy, b: Copy): number {
   const byLog = Number(a.hasDiverged) - Number(b.hasDiverged) || Number(b.lastTerm - a.lastTerm) || Number(b.lastIndex - a.lastIndex);
   return byLog || Number(b.imageMark - a.imageMark) || (a.replica < b.replica ? -1 : 1);
 }

@@ -57,6 +57,7 @@ type MgmtSvcClient interface {
 	SystemDrain(ctx context.Context, in *SystemDrainReq, opts ...grpc.CallOption) (*SystemDrainResp, error)
 	SystemRebuildManage(ctx context.Context, in *SystemRebuildManageReq, opts ...grpc.CallOption) (*SystemRebuildManageResp, error)
 	SystemSelfHealEval(ctx context.Context, in *SystemSelfHealEvalReq, opts ...grpc.CallOption) (*DaosResp, error)
+	SystemRecover(ctx context.Context, in *SystemRecoverReq, opts ...grpc.CallOption) (*SystemRecoverResp, error)
 	SystemErase(ctx context.Context, in *SystemEraseReq, opts ...grpc.CallOption) (*SystemEraseResp, error)
 	SystemCleanup(ctx context.Context, in *SystemCleanupReq, opts ...grpc.CallOption) (*SystemCleanupResp, error)
 	SystemCheckEnable(ctx context.Context, in *CheckEnableReq, opts ...grpc.CallOption) (*DaosResp, error)
@@ -427,6 +428,15 @@ func (c *mgmtSvcClient) SystemSelfHealEval(ctx context.Context, in *SystemSelfHe
 	return out, nil
 }
 
+func (c *mgmtSvcClient) SystemRecover(ctx context.Context, in *SystemRecoverReq, opts ...grpc.CallOption) (*SystemRecoverResp, error) {
+	out := new(SystemRecoverResp)
+	err := c.cc.Invoke(ctx, "/mgmt.MgmtSvc/SystemRecover", in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *mgmtSvcClient) SystemErase(ctx context.Context, in *SystemEraseReq, opts ...grpc.CallOption) (*SystemEraseResp, error) {
 	out := new(SystemEraseResp)
 	err := c.cc.Invoke(ctx, "/mgmt.MgmtSvc/SystemErase", in, out, opts...)
@@ -631,6 +641,7 @@ type MgmtSvcServer interface {
 	SystemDrain(context.Context, *SystemDrainReq) (*SystemDrainResp, error)
 	SystemRebuildManage(context.Context, *SystemRebuildManageReq) (*SystemRebuildManageResp, error)
 	SystemSelfHealEval(context.Context, *SystemSelfHealEvalReq) (*DaosResp, error)
+	SystemRecover(context.Context, *SystemRecoverReq) (*SystemRecoverResp, error)
 	SystemErase(context.Context, *SystemEraseReq) (*SystemEraseResp, error)
 	SystemCleanup(context.Context, *SystemCleanupReq) (*SystemCleanupResp, error)
 	SystemCheckEnable(context.Context, *CheckEnableReq) (*DaosResp, error)
@@ -769,6 +780,9 @@ func (UnimplementedMgmtSvcServer) SystemRebuildManage(context.Context, *SystemRe
 }
 func (UnimplementedMgmtSvcServer) SystemSelfHealEval(context.Context, *SystemSelfHealEvalReq) (*DaosResp, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SystemSelfHealEval not implemented")
+}
+func (UnimplementedMgmtSvcServer) SystemRecover(context.Context, *SystemRecoverReq) (*SystemRecoverResp, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method SystemRecover not implemented")
 }
 func (UnimplementedMgmtSvcServer) SystemErase(context.Context, *SystemEraseReq) (*SystemEraseResp, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SystemErase not implemented")
@@ -1521,6 +1535,24 @@ func _MgmtSvc_SystemSelfHealEval_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _MgmtSvc_SystemRecover_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SystemRecoverReq)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MgmtSvcServer).SystemRecover(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: "/mgmt.MgmtSvc/SystemRecover",
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MgmtSvcServer).SystemRecover(ctx, req.(*SystemRecoverReq))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _MgmtSvc_SystemErase_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SystemEraseReq)
 	if err := dec(in); err != nil {
@@ -2000,6 +2032,10 @@ var _MgmtSvc_serviceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SystemSelfHealEval",
 			Handler:    _MgmtSvc_SystemSelfHealEval_Handler,
+		},
+		{
+			MethodName: "SystemRecover",
+			Handler:    _MgmtSvc_SystemRecover_Handler,
 		},
 		{
 			MethodName: "SystemErase",

@@ -106,6 +106,11 @@ export class Checker {
     this.last = new CheckRun({ db, storage, log }, record);
   }
 
+  /** Resolves when the check that this server has started last has ended. */
+  async untilEnded(): Promise<void> {
+    await this.last?.ended;
+  }
+
   /** Stopping the whole check waits for the repairs that are in progress. */
   async stop({ uuids }: CheckStopReq): Promise<void> {
     const named = poolIds(this.context.ms.requireLeader(), uuids);

@@ -39,7 +39,7 @@ export interface ServiceView {
 }
 
 /** Undefined when no replica has the pool's metadata. Fenced ranks count only when no other rank has it. */
-export function serviceView({ clues, fencedRanks }: PoolEvidence): ServiceView | undefined {
+export function serviceView({ clues, fencedRanks }: Pick<PoolEvidence, 'clues' | 'fencedRanks'>): ServiceView | undefined {
   return viewWithout(fencedRanks, clues) ?? viewWithout([], clues);
 }
 

@@ -1,4 +1,5 @@
 import type { CheckActReq, CheckGetPolicyReq, CheckQueryReq, CheckSetPolicyReq, CheckStartReq, CheckStopReq } from '@daos/proto/mgmt/check';
+import type { SystemRecoverReq } from '@daos/proto/mgmt/recover';
 import type { DaosResp } from '@daos/proto/mgmt/svc';
 
 import type { ServerContext } from '../../context.js';
@@ -6,6 +7,7 @@ import { faultCheckerEnabled } from '../../faults.js';
 import type { UnaryHandler } from '../../grpc/chain.js';
 import type { Handlers } from '../../grpc/control_port.js';
 import { isCheckerEnabled } from '../../system/check_state.js';
+import { recoverSystem } from '../recover/recovery.js';
 import { Checker } from './checker.js';
 
 /** The methods of the management service that need no pool service. */
@@ -14,7 +16,7 @@ const ALLOWED_IN_CHECK_MODE: ReadonlySet<string> = new Set([
   ...['systemQuery', 'systemStop', 'systemStart', 'systemExclude', 'systemGetProp'],
 ]);
 
-/** The checker's methods, and `others`, most of which fail with fault 1103 while the checker is enabled. */
+/** The checker's methods, the recovery that is built on them, and `others`, most of which fail with fault 1103 while the checker is enabled. */
 export function withChecker(context: ServerContext, others: Handlers): Handlers {
   const guarded = Object.entries(others).map(([name, handler]) => {
     if (!handler || ALLOWED_IN_CHECK_MODE.has(name)) return [name, handler] as const;
@@ -25,18 +27,26 @@ export function withChecker(context: ServerContext, others: Handlers): Handlers 
     };
     return [name, guard] as const;
   });
-  return { ...Object.fromEntries(guarded), ...checkerHandlers(new Checker(context)) };
+  return { ...Object.fromEntries(guarded), ...checkerHandlers(context, others) };
 }
 
-function checkerHandlers(checker: Checker): Handlers {
+function checkerHandlers(context: ServerContext, others: Handlers): Handlers {
+  const checker = new Checker(context);
   let tail: Promise<unknown> = Promise.resolve();
-  const inTurn = async (run: () => void | Promise<void>): Promise<DaosResp> => {
+  const exclusively = <T>(run: () => T | Promise<T>): Promise<T> => {
     const turn = tail.then(run);
     tail = turn.catch(() => undefined);
-    await turn;
+    return turn;
+  };
+  const inTurn = async (run: () => void | Promise<void>): Promise<DaosResp> => {
+    await exclusively(run);
     return { status: 0 };
   };
   return {
+    systemRecover: async (request: SystemRecoverReq) => {
+      const run = () => recoverSystem({ context, checker, handlers: others }, request);
+      return request.dryRun ? run() : exclusively(run);
+    },
     systemCheckEnable: () => inTurn(() => checker.enable()),
     systemCheckDisable: () => inTurn(() => checker.disable()),
     systemCheckStart: (request: CheckStartReq) => inTurn(() => checker.start(request)),

@@ -1,7 +1,7 @@
 import type { RpcDef } from '@daos/cart';
 import { DaosError, isDaosError, retrying, type Uuid } from '@daos/common';
 import { Backoff } from '@daos/gurt';
-import { CHK_RELAY_REPLY, CHK_RELAY_REQUEST, CHK_TIMEOUT_MS, CheckRpc, type ServiceEdit } from '@daos/mgmt/rpc';
+import { CHK_RELAY_REPLY, CHK_RELAY_REQUEST, CHK_TIMEOUT_MS, CheckRpc } from '@daos/mgmt/rpc';
 
 import type { Harness } from '../../harness/harness.js';
 import type { SystemDb } from '../../system/system_db.js';
@@ -64,7 +64,7 @@ export class SystemStorage implements CheckedStorage {
       case 'unfence':
         return this.setFenced(pool, [step.rank], false);
       case 'editService':
-        return this.editService(pool, step.voters, step.edit);
+        return this.onLeader(step.voters, CheckRpc.SERVICE_EDIT, { pool, edit: step.edit });
       case 'destroyStorage':
         return void (await this.call(step.rank, CheckRpc.POOL_DESTROY, { pool }));
       case 'destroyContainer':
@@ -78,6 +78,11 @@ export class SystemStorage implements CheckedStorage {
       case 'resetShards':
         return void (await this.call(step.rank, CheckRpc.SHARD_RESET, { pool, ...step }));
     }
+  }
+
+  /** Lets the pool treat the exclusion of a rank as an absence, and not as an administrator's verdict on its storage. */
+  trustRank(pool: Uuid, voters: readonly number[], rank: number): Promise<void> {
+    return this.onLeader(voters, CheckRpc.RANK_TRUST, { pool, rank });
   }
 
   private setFenced(pool: Uuid, ranks: readonly number[], isFenced: boolean): Promise<void> {
@@ -97,17 +102,17 @@ export class SystemStorage implements CheckedStorage {
   }
 
   /** Offers the edit to each replica in turn, which starts them all, until one of them leads. */
-  private editService(pool: Uuid, voters: readonly number[], edit: ServiceEdit): Promise<void> {
+  private onLeader<Req extends { pool: Uuid }>(voters: readonly number[], rpc: RpcDef<Req, object>, input: Req): Promise<void> {
     const mayPass = (error: unknown): boolean => isDaosError(error, 'NOTLEADER');
     return retrying({ pauses: new Backoff(PAUSES), timeoutMs: ELECTION_TIMEOUT_MS, mayPass }, async () => {
       for (const rank of voters) {
         try {
-          return void (await this.call(rank, CheckRpc.SERVICE_EDIT, { pool, edit }));
+          return void (await this.call(rank, rpc, input));
         } catch (error) {
           if (!mayPass(error)) throw error;
         }
       }
-      throw new DaosError('NOTLEADER', `the replicas of pool ${pool} on ranks ${voters.join(',')} have elected no leader`);
+      throw new DaosError('NOTLEADER', `the replicas of pool ${input.pool} on ranks ${voters.join(',')} have elected no leader`);
     });
   }
 

@@ -48,8 +48,31 @@ export interface StorageSurveyReq {
 }
 
 export interface StorageSurveyResp {
-  /** A `ServerSurvey`, as JSON. */
-  survey: string;
+  /** Control address, ip:port. */
+  address: string;
+  uptimeMs: number;
+  /** Other servers that it knows of. */
+  peers: string[];
+  /** A `RaftHello`; empty if it cannot hold a replica of the system database. */
+  replica: Buffer;
+  /** The state in its copy of the system database, as JSON; empty without a readable one. */
+  system: Buffer;
+  /** Why its copy is unreadable. */
+  damage: string;
+  /** Those with formatted storage and a rank. */
+  engines: StorageSurveyResp_Engine[];
+}
+
+export interface StorageSurveyResp_Pool {
+  uuid: string;
+  /** A `StoredPool` of @daos/mgmt; empty unless the request names the pool. */
+  contents: Buffer;
+}
+
+export interface StorageSurveyResp_Engine {
+  uuid: string;
+  rank: number;
+  pools: StorageSurveyResp_Pool[];
 }
 
 function createBaseSystemRecoverReq(): SystemRecoverReq {
@@ -441,13 +464,39 @@ export const StorageSurveyReq: MessageFns<StorageSurveyReq> = {
 };
 
 function createBaseStorageSurveyResp(): StorageSurveyResp {
-  return { survey: "" };
+  return {
+    address: "",
+    uptimeMs: 0,
+    peers: [],
+    replica: Buffer.alloc(0),
+    system: Buffer.alloc(0),
+    damage: "",
+    engines: [],
+  };
 }
 
 export const StorageSurveyResp: MessageFns<StorageSurveyResp> = {
   encode(message: StorageSurveyResp, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
-    if (message.survey !== "") {
-      writer.uint32(10).string(message.survey);
+    if (message.address !== "") {
+      writer.uint32(10).string(message.address);
+    }
+    if (message.uptimeMs !== 0) {
+      writer.uint32(16).uint32(message.uptimeMs);
+    }
+    for (const v of message.peers) {
+      writer.uint32(26).string(v!);
+    }
+    if (message.replica.length !== 0) {
+      writer.uint32(34).bytes(message.replica);
+    }
+    if (message.system.length !== 0) {
+      writer.uint32(42).bytes(message.system);
+    }
+    if (message.damage !== "") {
+      writer.uint32(50).string(message.damage);
+    }
+    for (const v of message.engines) {
+      StorageSurveyResp_Engine.encode(v!, writer.uint32(58).fork()).join();
     }
     return writer;
   },
@@ -470,7 +519,55 @@ export const StorageSurveyResp: MessageFns<StorageSurveyResp> = {
               break;
             }
 
-            message.survey = reader.string();
+            message.address = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.uptimeMs = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.peers.push(reader.string());
+            continue;
+          }
+          case 4: {
+            if (tag !== 34) {
+              break;
+            }
+
+            message.replica = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 5: {
+            if (tag !== 42) {
+              break;
+            }
+
+            message.system = Buffer.from(reader.bytes());
+            continue;
+          }
+          case 6: {
+            if (tag !== 50) {
+              break;
+            }
+
+            message.damage = reader.string();
+            continue;
+          }
+          case 7: {
+            if (tag !== 58) {
+              break;
+            }
+
+            message.engines.push(StorageSurveyResp_Engine.decode(reader, reader.uint32()));
             continue;
           }
         }
@@ -490,7 +587,159 @@ export const StorageSurveyResp: MessageFns<StorageSurveyResp> = {
   },
   fromPartial(object: DeepPartial<StorageSurveyResp>): StorageSurveyResp {
     const message = createBaseStorageSurveyResp();
-    message.survey = object.survey ?? "";
+    message.address = object.address ?? "";
+    message.uptimeMs = object.uptimeMs ?? 0;
+    message.peers = object.peers?.map((e) => e) || [];
+    message.replica = object.replica ?? Buffer.alloc(0);
+    message.system = object.system ?? Buffer.alloc(0);
+    message.damage = object.damage ?? "";
+    message.engines = object.engines?.map((e) => StorageSurveyResp_Engine.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBaseStorageSurveyResp_Pool(): StorageSurveyResp_Pool {
+  return { uuid: "", contents: Buffer.alloc(0) };
+}
+
+export const StorageSurveyResp_Pool: MessageFns<StorageSurveyResp_Pool> = {
+  encode(message: StorageSurveyResp_Pool, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.uuid !== "") {
+      writer.uint32(10).string(message.uuid);
+    }
+    if (message.contents.length !== 0) {
+      writer.uint32(18).bytes(message.contents);
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StorageSurveyResp_Pool {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStorageSurveyResp_Pool();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.uuid = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 18) {
+              break;
+            }
+
+            message.contents = Buffer.from(reader.bytes());
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<StorageSurveyResp_Pool>): StorageSurveyResp_Pool {
+    return StorageSurveyResp_Pool.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StorageSurveyResp_Pool>): StorageSurveyResp_Pool {
+    const message = createBaseStorageSurveyResp_Pool();
+    message.uuid = object.uuid ?? "";
+    message.contents = object.contents ?? Buffer.alloc(0);
+    return message;
+  },
+};
+
+function createBaseStorageSurveyResp_Engine(): StorageSurveyResp_Engine {
+  return { uuid: "", rank: 0, pools: [] };
+}
+
+export const StorageSurveyResp_Engine: MessageFns<StorageSurveyResp_Engine> = {
+  encode(message: StorageSurveyResp_Engine, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.uuid !== "") {
+      writer.uint32(10).string(message.uuid);
+    }
+    if (message.rank !== 0) {
+      writer.uint32(16).uint32(message.rank);
+    }
+    for (const v of message.pools) {
+      StorageSurveyResp_Pool.encode(v!, writer.uint32(26).fork()).join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): StorageSurveyResp_Engine {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBaseStorageSurveyResp_Engine();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 10) {
+              break;
+            }
+
+            message.uuid = reader.string();
+            continue;
+          }
+          case 2: {
+            if (tag !== 16) {
+              break;
+            }
+
+            message.rank = reader.uint32();
+            continue;
+          }
+          case 3: {
+            if (tag !== 26) {
+              break;
+            }
+
+            message.pools.push(StorageSurveyResp_Pool.decode(reader, reader.uint32()));
+            continue;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<StorageSurveyResp_Engine>): StorageSurveyResp_Engine {
+    return StorageSurveyResp_Engine.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<StorageSurveyResp_Engine>): StorageSurveyResp_Engine {
+    const message = createBaseStorageSurveyResp_Engine();
+    message.uuid = object.uuid ?? "";
+    message.rank = object.rank ?? 0;
+    message.pools = object.pools?.map((e) => StorageSurveyResp_Pool.fromPartial(e)) || [];
     return message;
   },
 };
