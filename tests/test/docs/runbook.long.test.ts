@@ -147,9 +147,8 @@ describe('the runbook, on three servers', () => {
 
   it('serves the data after two of the three servers are lost', async () => {
     await killServers();
-    await runbook.follow('Most servers are lost', words);
     temp.system.startServer(0);
-    await runbook.follow('Most servers are lost', words, 1);
+    await runbook.follow('Most servers are lost', words);
     await expectData();
   });
 
