@@ -11,7 +11,6 @@ import type { RaftParams } from '@daos/rdb';
 
 import { faultDatabaseLost } from '../faults.js';
 import type { Location } from '../system/relocation.js';
-import { retiredRanks } from '../system/retired_ranks.js';
 import { foundingIdentity, newIdentity, readIdentity, writeIdentity, type ReplicaIdentity } from './identity.js';
 import { recoverReplica } from './offline_replica.js';
 import { readOldDatabase, retireOldDatabase } from './old_database.js';
@@ -210,23 +209,10 @@ export class ReplicaHost {
       witnessed: this.history?.witness(caller) ?? 0n,
       isLeader: this.current?.isLeader ?? false,
     };
-    return this.directory ? { ...reply, ...this.directions(this.directory, caller, reply) } : reply;
-  }
-
-  private directions(directory: ServerDirectory, caller: RaftHello, own: RaftHello): Partial<RaftHello> {
-    const { current } = this;
-    const isSameDatabase = own.database !== '' && caller.database === own.database;
-    const state = current?.latestState;
-    const known = state && [...state.members, ...retiredRanks(state)];
-    const isStranger = !isSameDatabase && caller.engines.length > 0 && known?.some(({ uuid }) => caller.engines.includes(uuid)) === false;
-    if (!isStranger) directory.note(caller);
+    if (!this.directory) return reply;
     // The leader sends no packets to a replica that it has removed.
-    if (isSameDatabase && caller.copy?.voters.includes(own.replica) === false) this.greeting.request();
-    return {
-      voters: isStranger ? [] : [...directory.voters],
-      hasPools: own.database === '' && this.options.hasPools(),
-      isDismissed: isSameDatabase && current?.isLeader === true && !current.isChanging && !current.voters.includes(caller.replica),
-    };
+    if (caller.database === reply.database && caller.copy?.voters.includes(reply.replica) === false) this.greeting.request();
+    return { ...reply, ...this.directory.directions(caller, reply), hasPools: reply.database === '' && this.options.hasPools() };
   }
 
   /**

@@ -2,6 +2,7 @@ import { pause } from '@daos/common';
 import type { RaftHello, RaftVoter } from '@daos/proto/raft/transport';
 
 import { isForgotten, isRelocated, type Location } from '../system/relocation.js';
+import { retiredRanks } from '../system/retired_ranks.js';
 import type { ReplicaPeers } from './peers.js';
 import type { SurveyedReplica } from './rollback.js';
 import type { SystemReplica } from './system_replica.js';
@@ -67,6 +68,19 @@ export class ServerDirectory {
     this.namedLeader = address;
     const { peers } = this.options;
     for (const voter of voters) if (peers.locate(voter.replica) === undefined) peers.met(voter.replica, voter.address);
+  }
+
+  /** Learns from a greeting, and returns what the caller needs to know of the voters. A server of another system learns nothing. */
+  directions(caller: RaftHello, own: RaftHello): Pick<RaftHello, 'voters' | 'isDismissed'> {
+    const replica = this.options.replica();
+    const isSameDatabase = own.database !== '' && caller.database === own.database;
+    const state = replica?.latestState;
+    const known = state && [...state.members, ...retiredRanks(state)];
+    const isStranger = !isSameDatabase && caller.engines.length > 0 && known?.some(({ uuid }) => caller.engines.includes(uuid)) === false;
+    if (isStranger) return { voters: [], isDismissed: false };
+    this.note(caller);
+    const isDismissed = isSameDatabase && replica?.isLeader === true && !replica.isChanging && !replica.voters.includes(caller.replica);
+    return { voters: [...this.voters], isDismissed };
   }
 
   /** Greets the voters, and searches all servers while there is no leader. Lists the voters, silent or not, and others with a copy. */
