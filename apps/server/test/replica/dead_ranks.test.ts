@@ -52,9 +52,22 @@ it('a restart of a server logs no error, but the death of an engine does', async
 it('records each change of the replicas of a pool service within one term, and none of an earlier term', async () => {
   const db = new SystemDb(async (entry) => db.apply(entry));
   const uuid = '11111111-1111-4111-8111-111111111111';
-  await db.addPool({ uuid, label: 'tank', state: 'Ready', replicas: [0], replicasVersion: 0, ranks: [0, 1, 2], tierBytes: [1, 1], lastUpdate: '' });
+  await db.addPool({
+    uuid,
+    label: 'tank',
+    state: 'Ready',
+    replicas: [0],
+    replicasVersion: 0,
+    ranks: [0, 1, 2],
+    tierBytes: [1, 1],
+    lastUpdate: '',
+  });
   const ms = { requireLeader: () => db } as ManagementService;
-  for (const [version, ...svcReps] of [[2, 0, 1], [2, 1], [1, 2]]) {
+  for (const [version, ...svcReps] of [
+    [2, 0, 1],
+    [2, 1],
+    [1, 2],
+  ]) {
     const extendedInfo = { $case: 'poolSvcInfo', value: { svcReps, version: BigInt(version!) } } as const;
     await applyEventOnLeader(RASEvent.fromPartial({ id: RasId.POOL_REPLICAS_UPDATED, poolUuid: uuid, extendedInfo }), ms, {} as ControlLog);
   }

@@ -62,7 +62,8 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
   const offered = ranksOf(here.filter((member) => givenUpEntry(before, member)));
 
   const current = judgePools(facts, present, working);
-  const lacksQuorum = !hasDatabase || current.some(({ hasQuorum, record }) => !hasQuorum && !before.lostPools.includes(record.uuid));
+  const stalled = current.filter(({ hasQuorum, record }) => !hasQuorum && !before.lostPools.includes(record.uuid));
+  const lacksQuorum = !hasDatabase || stalled.length > 0;
   const outlooks = offered.length > 0 ? judgePools(facts, present, union(working, offered)) : current;
   // A pool that was lost comes back only as a whole: restoring it now would fence the ranks that may follow.
   const staysLost = ({ record, exceedsRedundancy, deadRanks }: JudgedPool): boolean =>
@@ -87,6 +88,8 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
   );
   const report = SystemRecoverResp.fromPartial({
     hasQuorum: !lacksQuorum && before.run === undefined,
+    isDatabaseStalled: !hasDatabase || before.run !== undefined,
+    stalledPools: stalled.map(({ record }) => record.label || record.uuid),
     lostRanks: [...run.lost],
     returningRanks: returning,
     problems: [...databaseProblems(facts.survivors), ...poolProblems],

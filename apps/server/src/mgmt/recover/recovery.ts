@@ -30,7 +30,11 @@ export async function recoverSystem(tools: RecoveryTools, { dryRun, force }: Sys
   if ('obstacle' in database) {
     requireSystem(survivors);
     requireStarted(survivors);
-    const report = SystemRecoverResp.fromPartial({ obstacle: database.obstacle, problems: databaseProblems(survivors) });
+    const report = SystemRecoverResp.fromPartial({
+      obstacle: database.obstacle,
+      problems: databaseProblems(survivors),
+      isDatabaseStalled: true,
+    });
     if (!dryRun) refuse(report, force);
     return report;
   }

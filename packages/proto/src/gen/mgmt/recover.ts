@@ -31,6 +31,10 @@ export interface SystemRecoverResp {
   needsForce: boolean;
   /** Why these survivors cannot be resumed from; empty if they can. */
   obstacle: string;
+  /** No pool can serve: the system database lacks its quorum, or a recovery is unfinished. */
+  isDatabaseStalled: boolean;
+  /** Labels, or else UUIDs, of the pools whose service lacks its quorum. */
+  stalledPools: string[];
 }
 
 /** A surviving server whose copy of the system database or of a pool service is unreadable. */
@@ -163,6 +167,8 @@ function createBaseSystemRecoverResp(): SystemRecoverResp {
     losses: [],
     needsForce: false,
     obstacle: "",
+    isDatabaseStalled: false,
+    stalledPools: [],
   };
 }
 
@@ -196,6 +202,12 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     }
     if (message.obstacle !== "") {
       writer.uint32(58).string(message.obstacle);
+    }
+    if (message.isDatabaseStalled !== false) {
+      writer.uint32(64).bool(message.isDatabaseStalled);
+    }
+    for (const v of message.stalledPools) {
+      writer.uint32(74).string(v!);
     }
     return writer;
   },
@@ -289,6 +301,22 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
             message.obstacle = reader.string();
             continue;
           }
+          case 8: {
+            if (tag !== 64) {
+              break;
+            }
+
+            message.isDatabaseStalled = reader.bool();
+            continue;
+          }
+          case 9: {
+            if (tag !== 74) {
+              break;
+            }
+
+            message.stalledPools.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -313,6 +341,8 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     message.losses = object.losses?.map((e) => e) || [];
     message.needsForce = object.needsForce ?? false;
     message.obstacle = object.obstacle ?? "";
+    message.isDatabaseStalled = object.isDatabaseStalled ?? false;
+    message.stalledPools = object.stalledPools?.map((e) => e) || [];
     return message;
   },
 };
