@@ -8,7 +8,7 @@ import { syncFolder } from '@daos/gurt';
 import { stringify } from 'yaml';
 
 import { diskEngineSettings, diskServerSettings, diskTierBytes, storageOf } from './disks/layout.js';
-import { REPLICAS_MAX } from './disks/membership.js';
+import { slotsOf } from './disks/membership.js';
 import { isSame } from './disks/paths.js';
 import { hasDisks, readRecord } from './disks/record.js';
 import { LOOPBACK } from './network.js';
@@ -163,6 +163,10 @@ export class SystemFolder {
     });
   }
 
+  serverAddress(index: number): string {
+    return `${LOOPBACK.address}:${this.readPlan()[index]?.port}`;
+  }
+
   /** The tiers of each rank, for a default pool that holds `capacity` bytes of files. */
   tierBytesFor(capacity: bigint): TierBytes {
     const disks = readRecord(this.dir);
@@ -186,12 +190,15 @@ export class SystemFolder {
     const { address } = LOOPBACK;
     const hosts = servers.length === 1 ? [address] : servers.map((server) => `${address}:${server.port}`);
     const [{ port } = { port: 0 }] = servers;
+    const record = readRecord(this.dir);
+    // Agents get the ports of free slots too, because the next disk will use one.
+    const inUse = record ? slotsOf(record.membership).flatMap((slot) => hosts[slot] ?? []) : hosts;
     // The first server's file comes last: a system exists from then on, with the files of all its servers.
     for (const [index, server] of [...servers.entries()].reverse()) {
       await writeConfig(
         this.serverConfig(index),
         this.serverFile(index, server, {
-          replicas: isOnDisks ? hosts.slice(0, REPLICAS_MAX) : hosts,
+          replicas: inUse,
           socketDir,
           sizes,
           engineEnv,
@@ -200,7 +207,7 @@ export class SystemFolder {
       );
     }
     await this.writeAgentConfig(hosts, port, socketDir);
-    await writeConfig(this.controlConfig, { name: 'daos_server', port, transport_config: this.transport('admin'), hostlist: hosts });
+    await writeConfig(this.controlConfig, { name: 'daos_server', port, transport_config: this.transport('admin'), hostlist: inUse });
     await syncFolder(dirname(this.dir));
   }
 

@@ -228,7 +228,6 @@ export class LocalSystem {
     const { folder, options, ports } = this;
     return {
       folder,
-      program: (...args) => this.program(...args),
       onStep: (step) => options.onStep?.(step),
       start: (slot) => this.startServer(slot),
       kill: (slot) => this.killServer(slot),

@@ -1,5 +1,6 @@
 import { pause } from '@daos/common';
-import { FAULT_ROLLED_BACK, isFault, poolAcceptRollback, poolQuery, type ControlClient } from '@daos/control';
+import { FAULT_ROLLED_BACK, databaseAcceptRollback, isFault, poolAcceptRollback, poolQuery, type ControlClient } from '@daos/control';
+import { shellWord } from '@daos/gurt/internal';
 
 const POLL_MS = 1_000;
 const CALL = { timeoutMs: 60_000 };
@@ -12,6 +13,8 @@ export class RollbackWait {
     private readonly client: ControlClient,
     private readonly signal: AbortSignal,
     private readonly onStep?: (step: string) => void,
+    /** Gets the reason for a wait that only this command ends. */
+    private readonly onWait?: (text: string, command: string) => Promise<void>,
   ) {}
 
   /** Repeats `work` while it fails because of a rollback. */
@@ -21,7 +24,11 @@ export class RollbackWait {
         return await work();
       } catch (error) {
         if (!isFault(error, FAULT_ROLLED_BACK)) throw error;
-        await this.wait(`waiting: ${error.description}; ${error.resolution}`);
+        const report = await databaseAcceptRollback(this.client, { ...CALL, dryRun: true }).catch(() => undefined);
+        const old = report?.replicas.filter(({ state }) => state === 'rolledBack').map(({ address }) => address) ?? [];
+        const text = `${error.description}${old.length > 0 ? ` (on ${old.join(', ')})` : ''}`;
+        await this.onWait?.(text, `dmg -o ${shellWord(this.client.config.path ?? '')} system accept-rollback`);
+        await this.wait(`waiting: ${text}; ${error.resolution}`);
       }
     }
   }

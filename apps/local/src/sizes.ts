@@ -6,7 +6,7 @@ import type { ServerPlan } from './folder.js';
 const MIB = 2 ** 20;
 const GIB = 2 ** 30;
 /** What aggregation reserves of a target's data tier. */
-const DATA_RESERVE_BYTES = 40 * MIB;
+export const DATA_RESERVE_BYTES = 40 * MIB;
 /** For partly used blocks, and what the allocator keeps for small values. */
 const DATA_EXTRA_SHARE = 0.03;
 /** Chunks of 1 MiB are placed by a hash, and the fullest target decides: this many standard deviations. */

@@ -12,3 +12,12 @@ export const RECORD_V1 =
   '000-4000-8000-000000000002","state":"lost","rank":1},{"id":"00000000-0000-4000-8000-000000000003","state":"new","isAdded":true}]' +
   ',"resumes":[{"id":"00000000-0000-4000-8000-000000000008","from":4}]},"places":[{"path":"/mnt/a/daos","mountPoint":"/mnt/a"},null' +
   ',null],"servers":[{"port":10001,"engines":[{"targets":1,"fabricPort":20000}]}]}';
+
+// As 0.8.0 stores it.
+export const LABEL_V2 =
+  '{"version":2,"sha256":"3c871c623b27bc922de0da995dbb4d162ec6bb358c9549b3718b6030c02669b8","label":{"disk":"00000000-0000-4000-800' +
+  '0-000000000003","membership":{"system":"00000000-0000-4000-8000-000000000009","generation":12,"phase":"ready","targets":1,"erasu' +
+  'reCode":false,"members":[{"id":"00000000-0000-4000-8000-000000000001","state":"gone"},{"id":"00000000-0000-4000-8000-00000000000' +
+  '2","state":"active","rank":1},{"id":"00000000-0000-4000-8000-000000000003","state":"active","rank":2},{"id":"00000000-0000-4000-' +
+  '8000-000000000004","state":"filling","rank":3,"replaces":[1]},{"id":"00000000-0000-4000-8000-000000000005","state":"new","replac' +
+  'es":[1,3]}],"resumes":[]},"files":{}}}';

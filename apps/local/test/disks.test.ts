@@ -2,7 +2,6 @@ import { cpSync, mkdirSync, mkdtempSync, readdirSync, renameSync, rmSync, symlin
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
 
-import type { PoolInfo } from '@daos/control';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 
@@ -12,12 +11,12 @@ import type { DiskServers } from '../src/disks/disk_servers.js';
 import { DiskSet } from '../src/disks/disk_set.js';
 import { decodeLabel, encodeLabel, labelPath, type Membership } from '../src/disks/label.js';
 import { diskTierBytes, firstTierBytes } from '../src/disks/layout.js';
-import { hasQuorum, newMembership, resumedFrom, survivorOf } from '../src/disks/membership.js';
+import { newMembership, resumedWithout, shareCount, slotsOf, successorOf, upgraded } from '../src/disks/membership.js';
 import { absentMount } from '../src/disks/paths.js';
 import { readRecord, recordPath } from '../src/disks/record.js';
-import { diskReport, isServing } from '../src/disks/report.js';
-import { SystemFolder } from '../src/folder.js';
-import { LABEL_V1, RECORD_V1 } from './disk_samples.js';
+import { diskReport } from '../src/disks/report.js';
+import { inDiskTerms } from '../src/disks/wording.js';
+import { LABEL_V1, LABEL_V2, RECORD_V1 } from './disk_samples.js';
 
 let root: string;
 const at = (name: string): string => join(root, name);
@@ -48,7 +47,7 @@ async function create(names: string, dir = 'dir', phase: Membership['phase'] = '
 async function resume(name: string, slot: number, dir: string): Promise<void> {
   const set = new DiskSet(at(dir), await find(name, dir, { degraded: true }));
   set.attach(slot, at(name));
-  await set.commit({ ...resumedFrom(set.membership, slot), phase: 'ready' });
+  await set.commit(resumedWithout(set.membership, [1 - slot]));
   set.close();
 }
 
@@ -58,6 +57,19 @@ describe('the label of a disk', () => {
     expect([membership.members.map(({ state }) => state), files]).toEqual([['active', 'lost', 'new'], { 'certs/admin.key': 'key' }]);
     writeFileSync(recordPath(root), RECORD_V1);
     expect(readRecord(root)).toMatchObject({ membership, places: [{ mountPoint: '/mnt/a' }, null, null], servers: [{ port: 10_001 }] });
+  });
+
+  it('is read in version 2, which is written only after a replacement has begun', () => {
+    const label = decodeLabel(LABEL_V2);
+    const { membership } = label;
+    expect([slotsOf(membership), shareCount(membership), successorOf(membership, 1)]).toEqual([[1, 2, 3, 4], 2, 4]);
+    expect([label, decodeLabel(LABEL_V1)].map((each) => JSON.stringify(JSON.parse(encodeLabel(each))))).toEqual([LABEL_V2, LABEL_V1]);
+  });
+
+  it('of a disk that 0.7.0 was filling in the slot of another makes it an ordinary one', () => {
+    const { members, ...rest } = decodeLabel(LABEL_V1).membership;
+    const filling = { ...rest, members: members.with(1, { ...members[1]!, state: 'filling' }) };
+    expect(upgraded(filling).members.map(({ state }) => state)).toEqual(['active', 'active', 'new']);
   });
 
   it.each(seedsOf('disks', 2))('is refused with any changed or missing character (seed %s)', (seed) => {
@@ -157,20 +169,6 @@ describe('the directories of a start', () => {
 });
 
 describe('a set of disks', () => {
-  it('has a quorum without any one of three or more, and is resumed only from a complete one of two', () => {
-    for (const count of [2, 3, 4, 7]) {
-      const membership = newMembership(count, 1, false);
-      const slots = [...membership.members.keys()];
-      for (const slot of slots) {
-        expect(hasQuorum(membership, slots.toSpliced(slot, 1))).toBe(count > 2);
-        expect(survivorOf(membership, [slot])).toBe(count > 2 ? undefined : slot);
-      }
-    }
-    const mirror = newMembership(2, 1, false);
-    mirror.members[1]!.state = 'filling';
-    expect(survivorOf(mirror, [1])).toBeUndefined();
-  });
-
   it.each([
     [2, false, 1],
     [3, false, 1],
@@ -186,18 +184,28 @@ describe('a set of disks', () => {
     expect(() => firstTierBytes(10n ** 15n, newMembership(2, 1, false), [at('a'), at('b')])).toThrow(/a --size below/);
   });
 
-  it('does not count on a disk that is catching up', () => {
-    const pool = { ...({} as PoolInfo), fillingRanks: [1] };
-    expect([0, 1].map((rank) => isServing({ id: '', state: 'active', rank }, pool))).toEqual([true, false]);
+  it('stands for its ranks and ports in the messages of the servers', async () => {
+    const { membership, places } = await create('a b');
+    const record = {
+      membership: { ...membership, members: membership.members.map((member, slot) => ({ ...member, rank: 5 - slot })) },
+      places,
+      servers: [{ port: 7, engines: [] }],
+    };
+    expect(inDiskTerms('rank 4, ranks 5,4, rank 45, 127.0.0.1:7, 127.0.0.1:71', record)).toBe(
+      `disk ${at('b')}, disks ${at('a')} and ${at('b')}, rank 45, disk ${at('a')}, 127.0.0.1:71`,
+    );
   });
 
   it('names a new disk that fails while it is filled, and the remedy', async () => {
     const set = await create('a b c');
     set.membership.members[2] = { ...set.member(2), state: 'filling', rank: 2 };
-    const ranks = { fill: () => Promise.reject(new Error('rank 2 is Excluded')), [Symbol.dispose]: () => undefined };
     const ignore = (): void => undefined;
-    const changes = new DiskChanges({ set, connect: async () => ranks } as unknown as DiskServers, ignore, ignore);
-    await expect(changes.fill(2)).rejects.toThrow(/^rank 2 is Excluded$/);
+    const changes = new DiskChanges(
+      { set, connect: () => Promise.reject(new Error('rank 2 is Excluded')) } as unknown as DiskServers,
+      ignore,
+      ignore,
+    );
+    await expect(changes.fill(2)).rejects.toThrow(/^disk \S+\/c is Excluded$/);
     set.detach(2, 'it is read-only');
     await expect(changes.fill(2)).rejects.toThrow(/\/c has failed: it is read-only.* disk replace \S+\/c /);
   });
@@ -205,7 +213,7 @@ describe('a set of disks', () => {
   it('reports a missing disk of a stopped mirror, with the command that resumes it', async () => {
     await create('a b');
     empty('a');
-    expect(await diskReport(new SystemFolder(at('dir')), undefined)).toMatchObject({
+    expect(await diskReport(at('dir'), undefined)).toMatchObject({
       disks: [{ state: 'missing', free_bytes: null }, { state: 'stopped' }],
       failures_tolerated: 0,
       next: `daos_local start --dir ${at('dir')} --disk ${at('b')} --degraded`,

@@ -8,6 +8,7 @@ import { daosInit } from '@daos/client';
 import { ControlClient, loadControlConfig, smdQuery } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 
+import type { SystemFolder } from '../folder.js';
 import { POOL_LABEL } from '../storage/defaults.js';
 
 /** Longer than the gateway takes to report an unreachable pool, and well within the 30 s of a container's health check. */
@@ -32,10 +33,9 @@ export async function probePool(agentDir: string, signal: AbortSignal): Promise<
   await daos.poolConnect(POOL_LABEL, { mode: 'ro', signal });
 }
 
-/** `index`: of the server in the control configuration. */
-export async function probeServer(controlConfig: string, index: number, signal: AbortSignal): Promise<void> {
-  const config = await loadControlConfig(controlConfig);
-  using client = new ControlClient({ ...config, hostlist: config.hostlist.slice(index, index + 1) }, { signal });
+export async function probeServer(folder: SystemFolder, index: number, signal: AbortSignal): Promise<void> {
+  const config = await loadControlConfig(folder.controlConfig);
+  using client = new ControlClient({ ...config, hostlist: [folder.serverAddress(index)] }, { signal });
   const [failure] = (await smdQuery(client, { about: 'devices' })).errors.entries();
   if (failure) throw new Error(failure.text);
 }

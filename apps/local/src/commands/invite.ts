@@ -12,6 +12,7 @@ import { shellWord } from '@daos/gurt/internal';
 import { certificatesExpiry } from '../access/certificates.js';
 import { formatInvitation } from '../access/invitation.js';
 import { CONTAINER_LABEL, POOL_LABEL } from '../local_system.js';
+import { hasDisks } from '../disks/record.js';
 import { runningSystem, type DirFlags } from './manage.js';
 
 /** Its last label is no number, which resolvers would take for part of an address. */
@@ -40,7 +41,9 @@ export async function runInvite(file: string, { dir, user, host }: InviteFlags):
   if (existsSync(file)) throw new Error(`${file} exists: remove it, or choose another name`);
   const config = await loadControlConfig(folder.controlConfig);
   if (user !== undefined) await admit(config, folder.runDir, `${user}@`);
-  const hosts = config.hostlist.map((each) => each.replace(/^[^:]+/, name));
+  const hosts = hasDisks(folder.dir)
+    ? folder.readPlan().map(({ port }) => `${name}:${port}`)
+    : config.hostlist.map((each) => each.replace(/^[^:]+/, name));
   await writeFile(file, formatInvitation(certificates, hosts, config.port), { mode: 0o600, flag: 'wx' });
   process.stdout.write(
     `Wrote ${file}, valid until ${certificatesExpiry(certificates).toISOString().slice(0, 10)}. Keep it secret: its holder can act as any user.\n` +

@@ -1,10 +1,13 @@
 // The commands that act on a system from another process.
 import { existsSync, lstatSync, readFileSync, realpathSync } from 'node:fs';
 
+import { isDaosError } from '@daos/common';
 import { formatBytes } from '@daos/control';
 
 import { Administrator } from '../administrator.js';
+import { readRecord } from '../disks/record.js';
 import { checkResizable } from '../disks/report.js';
+import { inDiskTerms } from '../disks/wording.js';
 import { SystemFolder } from '../folder.js';
 import { FolderLock } from '../folder_lock.js';
 import { POOL_LABEL } from '../local_system.js';
@@ -36,7 +39,13 @@ export async function runResize(capacity: bigint, { dir }: DirFlags): Promise<vo
   const { folder } = await runningSystem(dir);
   checkResizable(folder.dir);
   using admin = await Administrator.connect(folder.controlConfig);
-  if (!(await admin.growPool(POOL_LABEL, folder.tierBytesFor(capacity)))) {
+  const record = readRecord(folder.dir);
+  const hasGrown = await admin.growPool(POOL_LABEL, folder.tierBytesFor(capacity)).catch((cause: unknown) => {
+    if (!record || !isDaosError(cause, 'NOSPACE')) throw cause;
+    const detail = inDiskTerms(cause.detail, record).replace(/ of (SCM|NVMe)\b/, '');
+    throw new Error(`the disks are too small for ${formatBytes(capacity)} (${detail}): choose less, or add or replace a disk`, { cause });
+  });
+  if (!hasGrown) {
     throw new Error(`pool ${POOL_LABEL} can already store more than ${formatBytes(capacity)}, and cannot shrink`);
   }
   process.stdout.write(`Pool ${POOL_LABEL} can store ${formatBytes(capacity)}\n`);

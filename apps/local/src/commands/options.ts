@@ -37,6 +37,7 @@ export interface StartFlags
   readonly disk?: readonly string[];
   readonly erasureCode?: boolean;
   readonly degraded?: boolean;
+  readonly acceptLoss?: boolean;
   readonly insecure?: boolean;
   readonly snapshots?: string;
   /** `HOST:PORT` */
@@ -84,7 +85,8 @@ export function startOptions(): Option[] {
     option('--port <port>', 'TCP port of the control plane; default: a free one').env(`${PREFIX}CONTROL_PORT`).argParser(unsigned),
     option('--fabric-port <port>', 'first TCP port of the engines; default: a free range').argParser(unsigned),
     providerOption(),
-    option('--degraded', 'start without missing storage, or from one of two disks, and without a mount or gateway that fails'),
+    option('--degraded', 'start without missing storage, or resume from too few disks, and without a mount or gateway that fails'),
+    option('--accept-loss', 'with --degraded: resume even if data with redundancy is only on the missing disks'),
     option('--insecure', 'use no certificates: every account of the host can then administer the system'),
     option('--snapshots <schedule>', 'snapshots to keep of home and of each --bucket, such as hourly=24,daily=7; or off').argParser(
       checkSchedule,
@@ -135,11 +137,26 @@ export function checkMountFlags({ mount, async, multiUser }: MountFlags): void {
 
 export function checkStartFlags(flags: StartFlags): void {
   checkMountFlags(flags);
+  if (flags.acceptLoss && !flags.degraded) throw new Error('--accept-loss is an option of a resume: add --degraded, or omit it');
   if (flags.disk) checkDiskOptions({ ...flags, disks: flags.disk });
   checkFolderOptions({ ...flags, secure: !flags.insecure });
   const unused = flags.s3 === undefined && gatewayOptions().find((each) => each.attributeName() in flags);
   if (unused) throw new Error(`--${unused.name()} (${unused.envVar}) is an option of the S3 gateway: add --s3 PORT, or omit it`);
   if ((flags.tlsCert === undefined) !== (flags.tlsKey === undefined)) throw new Error('TLS needs both --tls-cert and --tls-key');
+}
+
+export function argumentsOf(flags: Partial<StartFlags>): string[] {
+  return startOptions().flatMap((each) => {
+    const value = flags[each.attributeName() as keyof StartFlags];
+    if (value === undefined) return [];
+    return value === true ? `--${each.name()}` : `--${each.name()}=${String(value)}`;
+  });
+}
+
+/** The options that any later start should repeat. The system remembers its disks, its shape, and a key whose secret is in no file. */
+export function lastingArguments(flags: StartFlags): string[] {
+  const { dir: _dir, disk: _disk, degraded: _degraded, acceptLoss: _acceptLoss, erasureCode: _erasureCode, accessKey, ...lasting } = flags;
+  return argumentsOf({ ...lasting, ...(accessKey !== undefined && flags.secretKeyFile !== undefined && { accessKey }) });
 }
 
 /** Takes the secret out of the environment, so that no child inherits it. */

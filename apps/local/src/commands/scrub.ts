@@ -1,6 +1,7 @@
-import { ControlClient, loadControlConfig, poolList, poolScrub, poolScrubWait, scrubLine, scrubProblem } from '@daos/control';
+import { ControlClient, loadControlConfig, poolScrub, poolScrubWait, scrubLine, scrubProblem } from '@daos/control';
 
 import { damageText, damagedItems } from '../storage/damage.js';
+import { poolNames } from '../storage/pools.js';
 import { runningSystem, type DirFlags } from './manage.js';
 import { printStep } from './service.js';
 
@@ -16,7 +17,7 @@ export async function runScrub({
   if (wait && stop) throw new Error('--wait cannot be combined with --stop');
   const { folder } = await runningSystem(dir);
   using client = new ControlClient(await loadControlConfig(folder.controlConfig));
-  const pools = (await poolList(client, { noQuery: true })).pools.map(({ label, uuid }) => label || uuid);
+  const pools = await poolNames(client);
   for (const pool of pools) {
     const isIdle = stop && (await poolScrub(client, pool, 'query')).run?.state !== 'running';
     const { run } = await poolScrub(client, pool, isIdle ? 'query' : stop ? 'stop' : 'start');

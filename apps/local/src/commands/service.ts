@@ -57,7 +57,7 @@ export class Service {
     const [problems, storage] = await Promise.all([
       isCheck && wasRunning ? this.check() : undefined,
       // Without it, the command tests the storage itself, and reports the error.
-      isCheck && this.system ? storageStatus(this.system.folder, wasRunning).catch(() => undefined) : undefined,
+      isCheck && this.system ? storageStatus(this.system.folder, wasRunning, true).catch(() => undefined) : undefined,
     ]);
     // A start that has ended meanwhile was not tested.
     const state = wasRunning ? this.state : before;
@@ -79,7 +79,7 @@ export class Service {
       for (const { name } of system.processes()) {
         const [program, index = 0] = name.split('.');
         if (program === 'daos_agent') probes.set(name, (signal) => probePool(system.agentDir, signal));
-        else probes.set(name, (signal) => probeServer(system.controlConfig, Number(index), signal));
+        else probes.set(name, (signal) => probeServer(system.folder, Number(index), signal));
       }
     }
     return new Map(await Promise.all([...probes].map(async ([name, probe]) => [name, await problemOf(probe)] as const)));

@@ -9,8 +9,9 @@ import { rememberedPort } from '../clients/remembered_port.js';
 import { readRecord } from '../disks/record.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '../local_system.js';
 import { LocalGateway, type LocalGatewayOptions } from '../s3.js';
+import { keepStartOptions, useStartOptions } from '../start_options.js';
 import { hostReport } from './host_report.js';
-import { checkStartFlags, takeCredentials, type StartFlags } from './options.js';
+import { checkStartFlags, lastingArguments, takeCredentials, type StartFlags } from './options.js';
 import { Service, printStep } from './service.js';
 import { firstCommands, writeEnvironment } from './shell.js';
 
@@ -31,6 +32,7 @@ export async function runStart(flags: StartFlags): Promise<void> {
     onRequest: service.onRequest,
   });
   const { folder } = system;
+  useStartOptions(folder.dir, lastingArguments(flags));
   service.signal.addEventListener('abort', () => system.cancelStart());
   let webConsole: LocalConsole | undefined;
 
@@ -58,6 +60,7 @@ export async function runStart(flags: StartFlags): Promise<void> {
     );
     if (webConsole) service.addresses.console = webConsole.loginUrl;
     await system.keepFiles();
+    await keepStartOptions(folder.dir);
     const places = readRecord(folder.dir)?.places.flatMap((place) => place?.path ?? []) ?? [folder.dir];
     const seconds = ((performance.now() - startedMs) / 1000).toFixed(1);
     return [

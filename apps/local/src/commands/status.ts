@@ -5,6 +5,7 @@ import { shellWord } from '@daos/gurt/internal';
 
 import { hasDisks } from '../disks/record.js';
 import type { SystemFolder } from '../folder.js';
+import { startCommand } from '../start_options.js';
 import { POOL_LABEL } from '../storage/defaults.js';
 import { storageStatus, type PoolStatus, type StorageStatus } from '../storage/storage_status.js';
 import { ask, existingFolder, type DirFlags } from './manage.js';
@@ -38,13 +39,13 @@ export async function runStatus({ dir, json }: DirFlags & { readonly json?: bool
 async function examine(folder: SystemFolder): Promise<Status> {
   const { storage: tested, ...service }: Partial<ServiceStatus> = (await ask(folder, 'check')) ?? {};
   const isRunning = service.state === 'running';
-  const storage = tested ?? (await storageStatus(folder, isRunning));
-  const { pool, disks } = storage;
+  const storage = tested ?? (await storageStatus(folder, isRunning, service.pid !== undefined));
+  const { pool, other_pools: others = {}, disks } = storage;
   const serves =
     isRunning &&
     service.network_problem === undefined &&
     (service.processes ?? []).every((each) => works(each) || each.name.startsWith('daos_server')) &&
-    !(pool && ('error' in pool || pool.unavailable_containers)) &&
+    ![pool, ...Object.values(others)].some((each) => each && ('error' in each || each.unavailable_containers)) &&
     !disks?.some(({ state }) => state === 'full');
   return { directory: folder.dir, state: 'stopped', serves, ...service, ...storage };
 }
@@ -54,20 +55,23 @@ function works({ pid, problem }: ServiceStatus['processes'][number]): boolean {
 }
 
 /** The first fault in the order in which they depend on each other. */
-export function nextCommand(folder: SystemFolder, { pid, disks, next, problems, processes, pool, network_problem }: Status): string | null {
+export function nextCommand(folder: SystemFolder, status: Status): string | null {
+  const { pid, disks, next, problems, processes, pool, other_pools: others = {}, network_problem } = status;
+  const [dir, dmg] = [`--dir ${shellWord(folder.dir)}`, `dmg -o ${shellWord(folder.controlConfig)}`];
   const full = disks?.find(({ state }) => state === 'full');
   if (full) return fullDiskCommand(full.path);
-  // Without a reply from the pool, the report of the disks takes the system for stopped.
-  if (next && (pid === undefined || (pool && !('error' in pool)))) return next;
-  if (pid === undefined)
-    return `daos_local ${folder.exists ? 'start' : 'connect FILE'} --dir ${shellWord(folder.dir)}  # with its usual options`;
-  if (problems.some(({ text }) => text.endsWith('DER_NOSPACE')))
-    return `daos_local resize SIZE --dir ${shellWord(folder.dir)}  # or delete data`;
-  // The pool's advice is meant for clusters: here, servers have no units, and disks have their own commands.
-  const advised = hasDisks(folder.dir) ? /^(dmg pool scrub|daos container (check|list-damage)) / : /^(dmg|daos) /;
-  const advice = problems.find(({ command }) => advised.test(command));
-  if (advice) return advice.command.replace(/^dmg /, () => `dmg -o ${shellWord(folder.controlConfig)} `);
-  if (pool && 'error' in pool) return `dmg -o ${shellWord(folder.controlConfig)} system query --verbose`;
+  if (next) return next;
+  if (pid === undefined) return folder.exists ? startCommand(folder.dir) : `daos_local connect FILE ${dir}  # with its usual options`;
+  if (problems.some(({ command }) => command.startsWith('dmg pool query-targets ')))
+    return `daos_local resize SIZE ${dir}  # or delete data`;
+  const isOnDisks = hasDisks(folder.dir);
+  const isWaiting = isOnDisks && (status.state === 'starting' || disks?.some(({ state }) => state !== 'ok'));
+  // The pools' other advice is meant for clusters: here, servers have no units, and disks have their own commands.
+  const advised = isOnDisks ? /^(dmg (pool (scrub|reintegrate|rebuild|query)|system accept-rollback)|daos container) / : /^(dmg|daos) /;
+  const advice = problems.find(({ command }) => advised.test(`${command} `));
+  if (advice) return advice.command.replace(/^dmg\b/, () => dmg);
+  if (isWaiting) return `daos_local status ${dir}  # again, until the disks have caught up`;
+  if ([pool, ...Object.values(others)].some((each) => each && 'error' in each)) return `${dmg} system query --verbose`;
   const failing = processes?.find((each) => !works(each));
   if (failing?.name === 'daos_agent' && failing.pid !== null && !folder.exists) return 'daos_local status  # on the server';
   if (failing) return `tail ${shellWord(join(folder.logDir, `${failing.name}.out`))}`;
@@ -89,9 +93,18 @@ function rowsOf(folder: SystemFolder, status: Status): Row[] {
     ['state', pid === undefined ? 'stopped' : `${state}, pid ${pid}`],
     ['directory', folder.dir],
     ...optional(`pool ${POOL_LABEL}`, pool && describePool(pool)),
+    ...Object.entries(status.other_pools ?? {}).map(([name, other]): Row => [`pool ${name}`, describePool(other)]),
     ...disks.map((disk): Row => [
       'disk',
-      [`${disk.path}: ${disk.state}`, disk.problem, describeErrors(disk.errors), describeSpace(disk)].filter(Boolean).join(', '),
+      [
+        `${disk.path}: ${disk.state}`,
+        disk.problem,
+        disk.successor && `being replaced by ${disk.successor}`,
+        describeErrors(disk.errors),
+        describeSpace(disk),
+      ]
+        .filter(Boolean)
+        .join(', '),
     ]),
     ...optional('redundancy', pool && `disk failures still tolerated: ${failures}`),
     ...optional('scrub', status.scrub),

@@ -3,9 +3,18 @@ import { resolve } from 'node:path';
 import { readInvitation } from '../access/invitation.js';
 import { ownAccount } from '../account/account.js';
 import { installedProgram } from '../clients/client_host.js';
+import { pathsOf } from '../disks/assembly.js';
 import { absentMount, placeOf } from '../disks/paths.js';
 import { readRecord } from '../disks/record.js';
-import { SECRET_VARIABLE, checkStartFlags, connectOptions, startOptions, takeCredentials, type StartFlags } from './options.js';
+import {
+  SECRET_VARIABLE,
+  argumentsOf,
+  checkStartFlags,
+  connectOptions,
+  startOptions,
+  takeCredentials,
+  type StartFlags,
+} from './options.js';
 
 /** `daos_local unit`. */
 export async function runUnit({ connect, ...flags }: StartFlags & { readonly connect?: string }): Promise<void> {
@@ -47,7 +56,8 @@ WantedBy=multi-user.target
 
 /** The mounts of disks are waited for, but not required: the system starts without one that fails. */
 function storageDependencies(dir: string, given: readonly string[] | undefined): string[] {
-  const disks = given ?? readRecord(dir)?.places.flatMap((place) => place?.path ?? []);
+  const record = readRecord(dir);
+  const disks = given ?? (record && pathsOf(record));
   if (!disks) return [`RequiresMountsFor=${quoted(`${dir}/storage`)}`];
   const units = new Set(disks.map((disk) => mountUnitOf(absentMount(disk) ?? placeOf(disk).mountPoint)));
   return [...units].flatMap((unit) => [`Wants=${unit}`, `After=${unit}`]);
@@ -64,14 +74,6 @@ function checkConnect(invitation: string, flags: StartFlags): void {
   const other = startOptions().find((option) => option.attributeName() in flags && !known.includes(option.name()));
   if (other) throw new Error(`--${other.name()} (${other.envVar}) is not an option of "connect": omit it, or omit --connect`);
   readInvitation(invitation);
-}
-
-function argumentsOf(flags: StartFlags): string[] {
-  return startOptions().flatMap((option) => {
-    const value = flags[option.attributeName() as keyof StartFlags];
-    if (value === undefined) return [];
-    return value === true ? `--${option.name()}` : `--${option.name()}=${String(value)}`;
-  });
 }
 
 /** In a unit, `%` starts a specifier even within quotes. */

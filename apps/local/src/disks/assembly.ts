@@ -1,8 +1,8 @@
 // Decides what the directories of a start are: the disks of a system, or those of a new one. It writes nothing.
-import { resolve } from 'node:path';
+import { dirname, join, resolve } from 'node:path';
 
-import { DISKS_MAX, type Label } from './label.js';
-import { compareAge, hasDiverged, newMembership } from './membership.js';
+import { ASIDE_NAME, DISKS_MAX, type Label } from './label.js';
+import { compareAge, hasDiverged, newMembership, successorOf, upgraded } from './membership.js';
 import { absentMount, checkDistinct, isSame, placeOf } from './paths.js';
 import { probe, type Probe } from './probe.js';
 import { hasDisks, readRecord, recordPath, type DiskRecord } from './record.js';
@@ -11,6 +11,7 @@ import { hasDisks, readRecord, recordPath, type DiskRecord } from './record.js';
 const TARGETS_DEFAULT = 1;
 /** Three for a stripe, and one so that files can be created while a disk is out. */
 const ERASURE_DISKS_MIN = 4;
+const LATE_MS = 5000;
 
 export interface DiskOptions {
   /** Directories on different devices, which keep everything redundantly. Default: those of the last start, if it had any. */
@@ -21,6 +22,9 @@ export interface DiskOptions {
   readonly engines?: number | undefined;
   readonly servers?: number | undefined;
   readonly degraded?: boolean | undefined;
+  /** With `degraded`: resumes even if data with redundancy is lost. */
+  readonly acceptLoss?: boolean | undefined;
+  readonly onStep?: ((step: string) => void) | undefined;
 }
 
 export interface Assembly extends Pick<DiskRecord, 'membership' | 'places'> {
@@ -32,19 +36,19 @@ type Labelled = Probe & { readonly label: Label };
 
 export function checkDiskOptions({ disks, engines, servers }: DiskOptions): void {
   if ((engines ?? servers) !== undefined) throw new Error('each disk has one server and one engine: omit --servers and --engines');
-  if (disks && disks.length > DISKS_MAX) throw new Error(`a system has at most ${DISKS_MAX} disks, not ${disks.length}`);
+  if (disks && disks.length > DISKS_MAX + 1) throw new Error(`a system has at most ${DISKS_MAX} disks, not ${disks.length}`);
 }
 
 /** Throws unless the directories are, beyond doubt, of one system with one history, or all new. */
 export async function assemble(dir: string, options: DiskOptions): Promise<Assembly> {
   checkDiskOptions(options);
   const record = readRecord(dir);
-  const paths = options.disks?.map((path) => resolve(path)) ?? record?.places.flatMap((place) => place?.path ?? []);
+  const paths = options.disks?.map((path) => resolve(path)) ?? (record && pathsOf(record));
   if (!paths) throw new Error(`${recordPath(dir)} is damaged. The stored data is not affected: start with --disk for each disk`);
   checkDistinct(paths, dir);
-  const given = await Promise.all(paths.map((path) => probe(path)));
+  const given = await probeAll(paths, options);
   const known = record?.membership.phase === 'creating' ? undefined : record;
-  const probes = [...given, ...(known && !options.degraded ? await rememberedDisks(known, given) : [])];
+  const probes = [...given, ...(known && !options.degraded ? await rememberedDisks(known, given, options) : [])];
   const labelled = probes.filter((each): each is Labelled => each.label !== undefined);
   const newest = labelled
     .filter(({ label }) => label.membership.phase !== 'creating')
@@ -56,7 +60,7 @@ export async function assemble(dir: string, options: DiskOptions): Promise<Assem
   }
   if (known) checkRecord(dir, known, labelled, newest);
   checkLabels(labelled, newest);
-  const { membership, files } = newest.label;
+  const [membership, { files }] = [upgraded(newest.label.membership), newest.label];
   if ((options.targets ?? membership.targets) !== membership.targets)
     throw new Error(`the disks hold a system with ${membership.targets} target(s) on each: omit --targets`);
   if (options.erasureCode && !membership.erasureCode)
@@ -64,13 +68,32 @@ export async function assemble(dir: string, options: DiskOptions): Promise<Assem
   return { membership, files, probes, places: placesOf(newest.label, probes, known, options) };
 }
 
-/** A command line can be older than the last replacement or addition. Disks under other paths may be copies, and get no company. */
-async function rememberedDisks({ places, membership }: DiskRecord, given: readonly Probe[]): Promise<Probe[]> {
-  const found = membership.members.map(({ id }) => given.find(({ label }) => label?.disk === id));
-  if (!found.some(Boolean) || found.some((each, slot) => each && each.path !== places[slot]?.path)) return [];
-  const others = places.flatMap((place) => (place && !given.some(({ path }) => isSame(path, place.path)) ? place.path : []));
-  const probes = await Promise.all(others.map((path) => probe(path)));
-  return probes.filter(({ label }) => !label || membership.members.some(({ id, state }) => id === label.disk && state !== 'lost'));
+/** What the user calls the disks. One that has been moved aside is found through the directory that contains it. */
+export function pathsOf({ places }: Pick<DiskRecord, 'places'>): string[] {
+  return [...new Set(places.flatMap((place) => (place ? (place.isAside ? dirname(place.path) : place.path) : [])))];
+}
+
+async function probeAll(paths: readonly string[], { onStep }: DiskOptions): Promise<Probe[]> {
+  const probeOne = async (path: string): Promise<Probe[]> => {
+    const late = setTimeout(() => onStep?.(`waiting for the disk ${path}, which does not respond`), LATE_MS);
+    const own = await probe(path).finally(() => clearTimeout(late));
+    const aside = own.content === 'disk' || own.content === 'remains' ? await probe(join(path, ASIDE_NAME)) : undefined;
+    if (!aside?.storage) return [own];
+    // After a crash, the directory may still have the label of the disk that has been moved aside.
+    return own.label?.disk === aside.label?.disk ? [{ ...aside, isAside: true }] : [own, { ...aside, isAside: true }];
+  };
+  return (await Promise.all(paths.map(probeOne))).flat();
+}
+
+/** A command line can be older than any replacement or addition. Disks under other paths may be copies, and get no company. */
+async function rememberedDisks(known: DiskRecord, given: readonly Probe[], options: DiskOptions): Promise<Probe[]> {
+  const { places, membership } = known;
+  const isMember = (disk: string): boolean => membership.members.some(({ id, state }) => id === disk && state !== 'gone');
+  const isMoved = ({ path, label }: Probe): boolean =>
+    label !== undefined && isMember(label.disk) && path !== places[membership.members.findIndex(({ id }) => id === label.disk)]?.path;
+  if (given.some(isMoved)) return [];
+  const others = pathsOf(known).filter((other) => !given.some(({ path }) => isSame(path, other) || isSame(path, join(other, ASIDE_NAME))));
+  return (await probeAll(others, options)).filter(({ label }) => !label || isMember(label.disk));
 }
 
 /** A disk that was not found is expected where it was, or else in a directory that is left over. */
@@ -80,16 +103,19 @@ function placesOf(
   known: DiskRecord | undefined,
   options: DiskOptions,
 ): Assembly['places'] {
-  const found = membership.members.map(({ id }) => probes.find(({ label }) => label?.disk === id));
+  const found = membership.members.map(({ id, state }) => probes.find(({ label }) => label?.disk === id && state !== 'gone'));
   const former = found.map((each, slot) => {
     const place = known?.places[slot];
-    return each || !place || found.some((other) => other && isSame(other.path, place.path)) ? undefined : place;
+    return each || !place || membership.members[slot]?.state === 'gone' || found.some((other) => other && isSame(other.path, place.path))
+      ? undefined
+      : place;
   });
   const left = options.disks ? probes.filter((each) => !found.includes(each) && !former.some((place) => place?.path === each.path)) : [];
   return found.map((each, slot) => {
+    if (!each && (membership.members[slot]?.state === 'gone' || successorOf(membership, slot) !== undefined)) return former[slot] ?? null;
     const isExpected = probes.some(({ path }) => path === former[slot]?.path);
     const chosen = each ?? (isExpected ? undefined : left.shift());
-    return chosen ? placeOf(chosen.path) : (former[slot] ?? null);
+    return chosen ? { ...placeOf(chosen.path), ...(chosen.isAside && { isAside: true }) } : (former[slot] ?? null);
   });
 }
 
@@ -126,6 +152,7 @@ function newAssembly(given: readonly Probe[], { targets = TARGETS_DEFAULT, erasu
     checkMounted(path);
   }
   if (degraded) throw new Error('none of the directories holds a disk of a system: mount them, or omit --degraded for a new system');
+  if (given.length > DISKS_MAX) throw new Error(`a system has at most ${DISKS_MAX} disks, not ${given.length}`);
   if (given.length < 2) throw new Error('a new system needs --disk at least twice; for one disk without redundancy, use --dir alone');
   if (erasureCode && given.length < ERASURE_DISKS_MIN)
     throw new Error(`--erasure-code needs ${ERASURE_DISKS_MIN} disks, three for a stripe and one to spare: add a --disk, or omit it`);

@@ -1,30 +1,32 @@
 import { existsSync } from 'node:fs';
-import { rename, rm } from 'node:fs/promises';
-import { basename, join } from 'node:path';
+import { mkdir, rename, rm } from 'node:fs/promises';
+import { basename, dirname, join } from 'node:path';
 
-import { assert } from '@daos/gurt';
-import { uuidGenerate } from '@daos/common';
-import { formatBytes } from '@daos/control';
+import { isDaosError, uuidGenerate } from '@daos/common';
+import { poolQuery, replaceProblem, systemReplace, systemReplaceWait, systemRetire } from '@daos/control';
+import { assert, errorMessage, syncFolder } from '@daos/gurt';
 
 import { POOL_LABEL } from '../storage/defaults.js';
-import { checkMounted } from './assembly.js';
-import { sharingDevices } from './devices.js';
-import { replaceCommand, type DiskServers } from './disk_servers.js';
-import { lockDisk, type DiskSet } from './disk_set.js';
-import { DISKS_MAX, ENGINE_NAME, REPLACED_NAME } from './label.js';
-import { REPLICAS_MAX, hasDiverged, hasQuorum, isMirror, isUnfinished, resumedFrom } from './membership.js';
-import { absentMount, checkDistinct, isSame, spaceOf } from './paths.js';
-import { probe, writeProblem } from './probe.js';
-import type { DiskPool } from './ranks.js';
-import { isServing } from './report.js';
+import { poolNames } from '../storage/pools.js';
+import { deviceWarnings } from './device_warnings.js';
+import type { DiskServers } from './disk_servers.js';
+import type { DiskSet } from './disk_set.js';
+import { ASIDE_NAME, DISKS_MAX, ENGINE_NAME, REPLACED_NAME, type Member } from './label.js';
+import { isUnfinished, shareCount, successorOf } from './membership.js';
+import { checkNewDisk } from './new_disk.js';
+import { absentMount, isSame } from './paths.js';
+import { RESUME_NAME, writeProblem } from './probe.js';
+import { STEP, type Ranks } from './ranks.js';
+import { faultyRanks } from './report.js';
+import { inDiskTerms, replaceCommand } from './wording.js';
 
 /**
  * Replaces and adds disks while the system serves. The labels record each step, so `fill` completes whatever was interrupted.
  *
- * 1. An old disk leaves the pools. Its files stay.
- * 2. The new one gets a label, as `new`.
- * 3. It is formatted, and its engine joins: `filling`.
- * 4. It has its share of the data and of the services: `active`.
+ * 1. The new disk gets a label and a slot of its own, as `new`.
+ * 2. It is formatted, and its engine joins as a new rank: `filling`.
+ * 3. The management service gives it the place of the old rank, or the pools are extended to it.
+ * 4. It is `active`, and the old disk's slot is free. The files of that disk stay, unless they are within the new one.
  */
 export class DiskChanges {
   private readonly set: DiskSet;
@@ -41,59 +43,49 @@ export class DiskChanges {
   async replace(old: string, successor: string | undefined): Promise<void> {
     const { set, servers } = this;
     const [named, present] = [this.slotAt(old), this.slotAt(successor ?? old)];
-    // When the command is repeated, the new disk may already have the slot.
-    const slot = named ?? present;
-    const isEnrolled = slot !== undefined && slot === present && set.attached.includes(slot);
-    if (isEnrolled && (named === undefined || isUnfinished(set.member(slot)))) return this.fill(slot);
-    if (slot === undefined)
+    // When the command is repeated, the new disk may already have its slot.
+    const isEnrolled = present !== undefined && set.attached.includes(present);
+    const isRepeated =
+      isEnrolled &&
+      (named === undefined || (isUnfinished(set.member(present)) && (named === present || successorOf(set.membership, named) === present)));
+    if (isRepeated) return this.fill(present);
+    if (named === undefined)
       throw new Error(`${old} is not a disk of this system, which has ${set.slots.map((each) => set.name(each)).join(', ')}`);
-    const path = successor ?? this.formerPath(slot);
-    using ranks = await servers.connect();
-    const pool = await ranks.query(POOL_LABEL);
-    await this.checkNewDisk(slot, path, pool);
-    const [isWorking, rank] = [this.isWorking(slot, pool), await ranks.rankOf(slot)];
-    const others = set.attached.filter((each) => each !== slot);
-    const needsResume = isMirror(set.membership) && !set.member(slot).isAdded && set.member(slot).state !== 'lost';
-    if (isWorking || needsResume || !hasQuorum(set.membership, others)) this.checkOthers(slot, pool);
-    if (needsResume) {
-      if (isWorking) this.tell(`verifying that the other disk has all that ${set.name(slot)} has`);
-      if (isWorking) await ranks.verify(this.onProgress);
-      await this.splitMirror(slot);
-    } else if (rank !== undefined) {
-      this.tell(isWorking ? `moving the data of ${set.name(slot)} to the other disks` : `taking ${set.name(slot)} out of the pool`);
-      await (isWorking ? ranks.drain(rank, this.onProgress) : ranks.exclude(rank));
-      // That may have taken hours.
-      if (isWorking) this.checkOthers(slot, await ranks.query(POOL_LABEL));
+    const slot = successorOf(set.membership, named) ?? named;
+    if (slot !== named && set.attached.includes(slot)) {
+      if (successor === undefined) return this.fill(slot);
+      throw new Error(`${set.name(slot)} is already replacing ${old}: run ${replaceCommand(set.dir, old)}`);
     }
-    await this.enroll(slot, path, pool);
-    await this.fill(slot);
-    const losses = await ranks.losses();
-    if (losses !== undefined) throw new Error(`${set.name(slot)} is filled, but some data has no intact copy: ${losses}`);
+    const path = successor ?? this.formerPath(slot);
+    // It may have come back a moment ago, with data that no other disk has.
+    if (set.problems.has(slot) && set.member(slot).state !== 'new') await servers.inTurn(() => servers.restart(slot));
+    this.checkOthers(slot);
+    const { replaces = [], isAdded } = set.member(slot);
+    await this.fill(await this.enroll(path, { replaces: [...replaces, slot], ...(isAdded && { isAdded }) }));
   }
 
   async add(path: string): Promise<void> {
     const { set } = this;
-    const [present, slot] = [this.slotAt(path), set.slots.length];
+    const present = this.slotAt(path);
     if (present !== undefined && set.attached.includes(present)) return this.fill(present);
     if (present !== undefined) throw new Error(`${path} is the place of a disk that has failed: run ${replaceCommand(set.dir, path)}`);
-    if (slot === DISKS_MAX) throw new Error(`a system has at most ${DISKS_MAX} disks: replace them with larger ones instead`);
-    using ranks = await this.servers.connect();
-    const pool = await ranks.query(POOL_LABEL);
-    this.checkOthers(slot, pool);
-    await this.enroll(slot, path, pool);
-    await this.fill(slot);
+    if (shareCount(set.membership) === DISKS_MAX)
+      throw new Error(`a system has at most ${DISKS_MAX} disks: replace them with larger ones instead`);
+    this.checkOthers(undefined);
+    await this.fill(await this.enroll(path, { isAdded: true }));
   }
 
   async fill(slot: number): Promise<void> {
     const { set } = this;
     const path = set.name(slot);
-    if (set.member(slot).state === 'active') return this.tell(`${path} is already a disk of this system`);
+    if (!isUnfinished(set.member(slot))) return this.tell(`${path} is already a disk of this system`);
+    const names = { membership: set.membership, places: [...set.places], servers: set.servers };
     try {
       await this.putInService(slot);
     } catch (cause) {
       // The pool may notice a failure of the disk first, and knows only its rank.
       const problem = set.problems.get(slot) ?? (await writeProblem(path));
-      if (problem === undefined) throw cause;
+      if (problem === undefined) throw new Error(inDiskTerms(inDiskTerms(errorMessage(cause), set), names), { cause });
       throw new Error(`the new disk ${path} has failed: ${problem}. Mount another one, and run: ${replaceCommand(set.dir, path)}`, {
         cause,
       });
@@ -104,47 +96,96 @@ export class DiskChanges {
     const { set, servers } = this;
     const path = set.name(slot);
     if (set.member(slot).state === 'new') await servers.inTurn(() => this.format(slot));
-    const { id, rank } = set.member(slot);
+    const { rank, replaces = [], isAdded } = set.member(slot);
     assert(rank !== undefined, 'a disk that is being filled has a rank');
     this.tell(`filling ${path}`);
     using ranks = await servers.connect();
-    await ranks.fill(rank, POOL_LABEL, this.onProgress);
-    await ranks.untilReplicated(POOL_LABEL, servers.formatted.filter((each) => each < REPLICAS_MAX).length);
-    await rm(join(path, REPLACED_NAME), { recursive: true, force: true });
-    await servers.inTurn(() => set.update(slot, { id, rank, state: 'active' }));
-    this.tell(`${path} is in service`);
-  }
-
-  /** The quorum of a mirror includes both disks, so neither can leave by a vote. */
-  private splitMirror(leaving: number): Promise<void> {
-    const { set, servers } = this;
-    this.tell(`restarting without ${set.name(leaving)}; clients wait meanwhile`);
-    return servers.inTurn(async () => {
-      await servers.stop(set.slots);
-      set.detach(leaving, 'it is being replaced');
-      await set.commit(resumedFrom(set.membership, 1 - leaving));
-      await servers.resume(1 - leaving);
+    const problem = await this.succeed(ranks, slot, rank, replaces);
+    if (isAdded) await this.extendPools(ranks, rank);
+    await servers.inTurn(async () => {
+      await servers.stop(replaces);
+      for (const name of [REPLACED_NAME, ASIDE_NAME]) await rm(join(path, name), { recursive: true, force: true });
+      await set.complete(slot);
+      await servers.configure();
     });
+    this.tell(`${path} is in service`);
+    if (problem !== undefined) throw new Error(problem);
   }
 
-  private enroll(slot: number, path: string, pool: DiskPool): Promise<void> {
+  /** Returns what data has no intact copy, if any. */
+  private async succeed(ranks: Ranks, slot: number, successor: number, replaces: readonly number[]): Promise<string | undefined> {
+    const { set, servers } = this;
+    const { client } = ranks;
+    const known = await Promise.all(replaces.map(async (each) => set.member(each).rank ?? (await ranks.rankOf(each))));
+    const [rank, ...failed] = known.filter((each) => each !== undefined);
+    if (rank === undefined) return undefined;
+    const old = replaces[known.indexOf(rank)] ?? slot;
+    const force = set.problems.has(old) || (await faultyRanks(client)).has(rank);
+    // `checkNewDisk` has compared the sizes.
+    await systemReplace(client, { rank, successor, force, overcommit: true }, STEP);
+    const status = await systemReplaceWait(client, (text) => this.onProgress(inDiskTerms(text, set)), servers.signal);
+    if (status.state === 'none') throw new Error('the replacement was cancelled: run the command again');
+    if (status.state === 'blocked') {
+      const again =
+        set.problems.has(old) && !force
+          ? `. ${set.name(old)} has failed: bring it back, or give it up with ${replaceCommand(set.dir, set.name(slot))}`
+          : '';
+      throw new Error(`${replaceProblem(status)}${again}`);
+    }
+    // The service has not heard of a disk that failed right after it had joined.
+    const unknown = failed.filter((each) => !status.ranks.includes(each));
+    if (unknown.length > 0) await systemRetire(client, { ranks: unknown.join() }, STEP);
+    return replaceProblem(status);
+  }
+
+  /** A pool that was created on some of the disks stays there. */
+  private async extendPools(ranks: Ranks, rank: number): Promise<void> {
+    const names = await poolNames(ranks.client, STEP);
+    for (const pool of [POOL_LABEL, ...names.filter((name) => name !== POOL_LABEL)]) {
+      if ((await poolQuery(ranks.client, pool, ['rebuild'], STEP)).totalEngines < shareCount(this.set.membership)) continue;
+      await ranks.extend(pool, rank, this.onProgress).catch((error: unknown) => {
+        if (pool === POOL_LABEL || !isDaosError(error, 'NOSPACE')) throw error;
+        this.tell(`WARNING: pool ${pool} was not extended, because the new disk has no space left for it`);
+      });
+    }
+  }
+
+  /** Returns the slot of the new disk. */
+  private enroll(path: string, role: Pick<Member, 'replaces' | 'isAdded'>): Promise<number> {
     const { set, servers } = this;
     return servers.inTurn(async () => {
-      await this.checkNewDisk(slot, path, pool);
-      const former = set.membership.members[slot];
-      await servers.stop([slot]);
-      if (former) set.detach(slot, 'it is being replaced');
+      const former = this.slotAt(path);
+      using ranks = await servers.connect();
+      await checkNewDisk(set, ranks.client, path, role.replaces ?? [], former);
+      if (former !== undefined) await this.vacate(former, path);
       const [engine, replaced] = [join(path, ENGINE_NAME), join(path, REPLACED_NAME)];
       if (existsSync(engine) && !existsSync(replaced)) await rename(engine, replaced);
-      await set.enroll(slot, { ...(former ?? { isAdded: true }), id: uuidGenerate(), state: 'new' }, path);
-      for (const warning of deviceWarnings(set)) this.tell(warning);
-      if (former || slot >= REPLICAS_MAX) return;
-      this.tell('restarting the servers for a third replica of the system database; clients wait meanwhile');
-      await servers.stop(set.slots);
-      await servers.configure();
-      for (const each of servers.formatted) servers.start(each);
-      await servers.untilJoined(servers.formatted);
+      await rm(join(path, RESUME_NAME), { force: true });
+      const free = set.membership.members.findIndex(({ state }) => state === 'gone');
+      const slot = free < 0 ? set.membership.members.length : free;
+      await set.enroll(slot, { ...role, id: uuidGenerate(), state: 'new' }, path);
+      for (const warning of deviceWarnings(set, (each) => !set.problems.has(each))) this.tell(`WARNING: ${warning}`);
+      return slot;
     });
+  }
+
+  /** Frees a directory for the successor of the disk that is there. One that works goes on serving from a subdirectory. */
+  private async vacate(slot: number, path: string): Promise<void> {
+    const { set, servers } = this;
+    if (set.places[slot]?.isAside) return;
+    if (!set.attached.includes(slot)) return void (set.places[slot] = null);
+    const aside = join(path, ASIDE_NAME);
+    this.tell(`moving the content of ${path} to ${aside}; clients may wait meanwhile`);
+    await mkdir(aside, { recursive: true });
+    await set.writeLabel(aside, set.member(slot));
+    await servers.stop([slot]);
+    await rename(join(path, ENGINE_NAME), join(aside, ENGINE_NAME));
+    await Promise.all([syncFolder(aside), syncFolder(path)]);
+    set.detach(slot, '');
+    set.attach(slot, aside, true);
+    await servers.configure();
+    servers.start(slot);
+    await servers.untilJoined(slot);
   }
 
   private async format(slot: number): Promise<void> {
@@ -162,67 +203,37 @@ export class DiskChanges {
     using ranks = await servers.connect();
     const rank = await ranks.rankOf(slot);
     servers.start(slot);
-    await ranks.format([slot], rank);
-    await servers.untilJoined([slot]);
+    await ranks.format(servers.addressesOf([slot]), rank);
+    await servers.untilJoined(slot);
     checkAttached();
     await set.update(slot, { ...set.member(slot), state: 'filling', rank: await ranks.rankOf(slot) });
   }
 
+  /** A directory's own disk comes before the one that has been moved aside in it. */
   private slotAt(path: string): number | undefined {
     const { set } = this;
-    return set.slots.find((slot) => (set.places[slot] ? isSame(set.name(slot), path) : set.name(slot) === basename(path)));
+    const own = set.slots.find((slot) => (set.places[slot] ? isSame(set.name(slot), path) : set.name(slot) === basename(path)));
+    return own ?? set.slots.find((slot) => set.places[slot]?.isAside && isSame(dirname(set.name(slot)), path));
   }
 
   private formerPath(slot: number): string {
     const place = this.set.places[slot];
     if (!place) throw new Error(`${this.set.name(slot)} has no directory on this host: name the new one after it`);
-    const mountPoint = absentMount(place.path, place.mountPoint);
-    if (mountPoint === undefined) return place.path;
-    throw new Error(`nothing is mounted at ${mountPoint}: mount the new disk there. To use the bare directory, name ${place.path} twice`);
+    const path = place.isAside ? dirname(place.path) : place.path;
+    const mountPoint = absentMount(path, place.mountPoint);
+    if (mountPoint === undefined) return path;
+    throw new Error(`nothing is mounted at ${mountPoint}: mount the new disk there. To use the bare directory, name ${path} twice`);
   }
 
-  private isWorking(slot: number, pool: DiskPool): boolean {
-    return this.set.attached.includes(slot) && isServing(this.set.member(slot), pool);
-  }
-
-  private checkOthers(slot: number, pool: DiskPool): void {
+  /** One disk changes at a time, and those that have failed come first. */
+  private checkOthers(slot: number | undefined): void {
     const { set } = this;
-    const other = set.slots.find((each) => each !== slot && !this.isWorking(each, pool));
+    const others = set.slots.filter((each) => each !== slot && successorOf(set.membership, each) === undefined);
+    const isUrgent = slot !== undefined && set.problems.has(slot);
+    const other = others.find(
+      (each) => (isUnfinished(set.member(each)) && !(isUrgent && !set.member(each).replaces)) || (!isUrgent && set.problems.has(each)),
+    );
     if (other === undefined) return;
     throw new Error(`${set.name(other)} is not in service: wait until it is, or first run ${replaceCommand(set.dir, set.name(other))}`);
   }
-
-  private async checkNewDisk(slot: number, path: string, { tiers = [], activeTargets }: DiskPool): Promise<void> {
-    const { set } = this;
-    const { membership } = set;
-    const refusal = (reason: string): Error => new Error(`cannot use ${path}: ${reason}`);
-    const isInPlace = this.slotAt(path) === slot;
-    checkDistinct([path, ...set.places.flatMap((place, each) => (!place || (isInPlace && each === slot) ? [] : place.path))], set.dir);
-    const { content, label, problem } = await probe(path);
-    if (content !== 'empty' && content !== 'disk' && !(content === 'remains' && isInPlace))
-      throw refusal(`${problem}. A new disk is an existing, empty directory`);
-    checkMounted(path);
-    if (label && label.membership.system !== membership.system) throw refusal('it is a disk of another system. Empty it first');
-    if (label && hasDiverged(label.membership, membership))
-      throw refusal('it has run alone, and may hold writes that this system lacks. To give them up, empty it first');
-    const original = membership.members.findIndex(({ id }) => id === label?.disk);
-    if (original >= 0 && original !== slot) throw refusal(`it is the disk ${set.name(original)}, or a copy of it`);
-    lockDisk(path)?.release();
-    const perDisk = (bytes: bigint): bigint => (bytes * BigInt(membership.targets)) / BigInt(Math.max(1, activeTargets));
-    const shareBytes = perDisk(tiers.reduce((sum, tier) => sum + tier.totalBytes, 0n));
-    const usedBytes = shareBytes - perDisk(tiers.reduce((sum, tier) => sum + tier.freeBytes, 0n));
-    const { freeBytes = 0, totalBytes = 0 } = spaceOf(path) ?? {};
-    // A pool is extended only to a rank on which all of its share is free.
-    const neededBytes = totalBytes < shareBytes || !membership.members[slot] ? shareBytes : usedBytes;
-    if (freeBytes >= neededBytes) return;
-    const remedy = content === 'empty' ? 'Use a larger disk' : 'Its old content stays until it is refilled, unless you empty it first';
-    throw refusal(`it has ${formatBytes(BigInt(freeBytes))} free, and needs ${formatBytes(neededBytes)}. ${remedy}`);
-  }
-}
-
-export function deviceWarnings(set: DiskSet): string[] {
-  return sharingDevices(set.attached.map((slot) => set.name(slot))).map(
-    (paths) =>
-      `WARNING: ${new Intl.ListFormat('en-GB').format(paths)} are on the same device, whose failure loses data; check that each disk is mounted`,
-  );
 }

@@ -1,17 +1,13 @@
-import { execFile } from 'node:child_process';
-import { isAbsolute } from 'node:path';
-import { isDeepStrictEqual, promisify } from 'node:util';
+import { isDeepStrictEqual } from 'node:util';
 
 import { errorMessage } from '@daos/gurt';
-import { shellWord } from '@daos/gurt/internal';
 
 import type { ClientHost } from '../clients/client_host.js';
 import { EngineWatch } from '../engine_watch.js';
 import type { ServerPlan } from '../folder.js';
 import type { ManagedProcess } from '../process.js';
-import { RollbackWait } from '../rollback_wait.js';
 import type { DiskSet } from './disk_set.js';
-import { hasQuorum, isMirror, survivorOf } from './membership.js';
+import { hasDiverged } from './membership.js';
 import { probe, problemOf, within, writeProblem, type Probe } from './probe.js';
 import { Ranks } from './ranks.js';
 import { readRecord } from './record.js';
@@ -24,7 +20,7 @@ const RETRY_MS_FIRST = 2_000;
 const RETRY_MS_MAX = 60_000;
 
 /** What runs the processes. Servers are numbered by slot. */
-export interface ServerHost extends Pick<ClientHost, 'folder' | 'program'> {
+export interface ServerHost extends Pick<ClientHost, 'folder'> {
   readonly onStep: (step: string) => void;
   readonly start: (slot: number) => ManagedProcess;
   readonly kill: (slot: number) => Promise<void>;
@@ -35,7 +31,7 @@ export interface ServerHost extends Pick<ClientHost, 'folder' | 'program'> {
 
 interface Run {
   readonly process: ManagedProcess;
-  readonly engine: EngineWatch;
+  engine: EngineWatch;
   readonly startedMs: number;
   writeTestDueMs: number;
   /** Of the storage that it has open. */
@@ -44,8 +40,12 @@ interface Run {
 
 /** Runs a server for each attached disk: ends that of a disk that is gone, and starts that of one that has returned. */
 export class DiskServers {
+  /** The servers may refuse engines meanwhile. */
+  isRecovering = false;
   private readonly runs = new Map<number, Run>();
   private readonly retries = new Map<number, { readonly atMs: number; readonly pauseMs: number }>();
+  /** Disks that the servers have not readmitted. They are tried again at the next start. */
+  readonly refused = new Set<number>();
   /** Storage that was created later is a copy, which may still be incomplete. */
   private readonly seenMs = new Map<number, number>();
   private readonly openedMs = Date.now();
@@ -69,13 +69,22 @@ export class DiskServers {
     return turn;
   }
 
+  /** The slots whose servers have been started. */
+  get running(): number[] {
+    return [...this.runs.keys()].sort((a, b) => a - b);
+  }
+
   connect(): Promise<Ranks> {
     return Ranks.connect(this.host.folder.controlConfig, this.signal);
   }
 
+  addressesOf(slots: readonly number[]): string[] {
+    return slots.map((slot) => this.host.folder.serverAddress(slot));
+  }
+
   async configure(): Promise<void> {
     const { set, host } = this;
-    set.servers = await host.plan(set.slots.length, set.membership.targets, set.servers);
+    set.servers = await host.plan(set.membership.members.length, set.membership.targets, set.servers);
     await set.save();
     // The configuration is derived from the record.
     if (!isDeepStrictEqual(readRecord(set.dir)?.places, set.places))
@@ -95,54 +104,33 @@ export class DiskServers {
     await Promise.all(stopping);
   }
 
-  /** Waits until each has joined or is detached. Throws if the system cannot serve without the latter. */
-  async untilJoined(slots: readonly number[]): Promise<void> {
-    using ranks = await this.connect();
-    const haveJoined = async (): Promise<boolean> => {
-      for (const [slot, run] of this.runs) {
-        const { process } = run;
-        const problem = process.isRunning ? await this.problemOf(slot, run) : `${process.name} has exited: ${process.logTail(1)}`;
-        if (problem !== undefined) await this.drop(slot, problem);
-      }
-      this.checkServable();
-      const members = await ranks.peek(slots);
-      return slots.every((slot, index) => {
-        const [run, { state = '', lastUpdate = '' } = {}] = [this.runs.get(slot), members[index]];
-        // The database still has the states from before the start.
-        return !run || (['joined', 'checkerstarted'].includes(state) && Date.parse(lastUpdate) >= run.startedMs);
-      });
-    };
-    await new RollbackWait(ranks.client, this.signal, this.host.onStep).retrying(() => ranks.until('the engines to join', haveJoined));
-  }
-
-  /** Makes both services go on from the only disk that is not lost. No server is running. */
-  async resume(slot: number): Promise<void> {
-    const { set, host } = this;
-    host.onStep(`restoring the services from ${set.name(slot)} alone`);
-    const [command, ...args] = host.program('server', 'daos_server', 'ms', 'recover', '--force', '-o', host.folder.serverConfig(slot));
-    await promisify(execFile)(command, args);
-    this.start(slot);
-    await this.untilJoined([slot]);
-    using ranks = await this.connect();
-    await ranks.restoreServices(slot).catch((cause: unknown) => {
-      throw new Error(`cannot resume from ${set.name(slot)}: ${errorMessage(cause)}. Try again, or resume from the other disk`, { cause });
+  /** Detaches the disks that have failed. Returns those of the other slots whose engines have not joined since they were started. */
+  async unjoined(ranks: Ranks, slots: readonly number[]): Promise<number[]> {
+    for (const [slot, run] of this.runs) {
+      const { process } = run;
+      const problem = process.isRunning ? await this.problemOf(slot, run) : `${process.name} has exited: ${process.logTail(1)}`;
+      if (problem !== undefined) await this.drop(slot, problem);
+    }
+    const members = await ranks.peek(slots);
+    return slots.filter((slot, index) => {
+      const [run, { state = '', lastUpdate = '' } = {}] = [this.runs.get(slot), members[index]];
+      // The database still has the states from before the start.
+      return run && !(state === 'joined' && Date.parse(lastUpdate) >= run.startedMs);
     });
-    await set.commit({ phase: 'ready' });
   }
 
-  /** Throws, with the remedy, unless the services have a quorum on the `working` disks. */
-  checkServable(working = this.set.attached): void {
-    const { set } = this;
-    const { membership } = set;
-    if (membership.phase === 'creating' && set.problems.size > 0) throw new Error(`cannot use ${set.describeProblems()}`);
-    // Until a third disk is filled, the pool service needs both others.
-    const isNeeded = (slot: number): boolean => isMirror(membership) && !set.member(slot).isAdded && set.member(slot).state !== 'lost';
-    if (hasQuorum(membership, working) && set.slots.filter(isNeeded).every((slot) => working.includes(slot))) return;
-    const survivor = survivorOf(membership, working);
-    const remedy = survivor === undefined ? '' : `; or go on from the other disk alone: ${resumeCommand(set.dir, set.name(survivor))}`;
-    throw new Error(
-      `too few disks work (${set.describeProblems()}); nothing was formatted. Mount what is missing, and start again${remedy}`,
+  /** Waits until it has joined or is detached. */
+  async untilJoined(slot: number): Promise<void> {
+    using ranks = await this.connect();
+    await ranks.until(
+      () => `the engine of ${this.set.name(slot)} to join`,
+      async () => (await this.unjoined(ranks, [slot])).length === 0,
     );
+  }
+
+  /** Forgets that engines were refused, once a recovery has admitted them. */
+  watchEnginesAgain(): void {
+    for (const [slot, run] of this.runs) run.engine = new EngineWatch([this.host.folder.serverLog(slot)]);
   }
 
   /** One round of supervision. */
@@ -159,20 +147,21 @@ export class DiskServers {
     }
     for (const slot of set.slots) {
       if (this.runs.has(slot) || performance.now() < (this.retries.get(slot)?.atMs ?? 0)) continue;
-      if (['active', 'filling'].includes(set.member(slot).state)) await this.restart(slot);
+      if (set.member(slot).state !== 'new') await this.restart(slot);
     }
   }
 
   private async problemOf(slot: number, run: Run): Promise<string | undefined> {
     const { set } = this;
     const found = await probe(set.name(slot));
-    const problem = set.problems.get(slot) ?? problemOf(set.member(slot), found);
+    const problem = set.problems.get(slot) ?? problemOf(set.membership, set.member(slot), found);
     if (problem !== undefined) return problem;
     run.identity ??= found.storage?.identity;
     if (found.storage && run.identity !== found.storage.identity) return 'it was exchanged while in use';
     this.seenMs.set(slot, Date.now());
     try {
-      run.engine.check();
+      // The system refuses the engine of a disk that it has given up, until it readmits that.
+      if (set.member(slot).state !== 'lost' && !this.isRecovering) run.engine.check();
     } catch (error) {
       return errorMessage(error).replaceAll('\n', ' ');
     }
@@ -182,7 +171,7 @@ export class DiskServers {
   }
 
   /** An orderly stop would write to the bare mount point. */
-  private async drop(slot: number, problem: string): Promise<void> {
+  async drop(slot: number, problem: string): Promise<void> {
     this.set.detach(slot, problem);
     this.host.onStep(`WARNING: the disk ${this.set.name(slot)} is out of service: ${problem}`);
     this.retryLater(slot);
@@ -197,13 +186,15 @@ export class DiskServers {
     this.runs.delete(slot);
   }
 
-  private async restart(slot: number): Promise<void> {
+  /** Unless the disk still has a problem. */
+  async restart(slot: number): Promise<void> {
     const { set, host } = this;
     const place = set.places[slot];
-    if (!place) return;
+    if (!place || this.refused.has(slot)) return;
     const timeoutMs = set.problems.has(slot) ? PATIENCE_MS : undefined;
     const found = await probe(place.path, timeoutMs);
-    const problem = problemOf(set.member(slot), found) ?? this.objectionTo(slot, found) ?? (await writeProblem(place.path, timeoutMs));
+    const problem =
+      problemOf(set.membership, set.member(slot), found) ?? this.objectionTo(slot, found) ?? (await writeProblem(place.path, timeoutMs));
     if (problem !== undefined) {
       if (problem !== set.problems.get(slot)) host.onStep(`WARNING: the disk ${place.path} is out of service: ${problem}`);
       set.detach(slot, problem);
@@ -221,16 +212,8 @@ export class DiskServers {
   }
 
   private objectionTo(slot: number, { storage, label }: Probe): string | undefined {
-    if ((label?.membership.resumes.length ?? 0) > this.set.membership.resumes.length) return 'it has run without the other disks';
+    if (label && hasDiverged(label.membership, this.set.membership)) return 'it has run without the other disks';
     const isCopy = this.set.problems.has(slot) && (storage?.createdMs ?? 0) > (this.seenMs.get(slot) ?? this.openedMs);
     return isCopy ? 'it is a copy; restart the system when that is complete' : undefined;
   }
-}
-
-export function resumeCommand(dir: string, survivor: string): string {
-  return `daos_local start --dir ${shellWord(dir)} --disk ${shellWord(survivor)} --degraded`;
-}
-
-export function replaceCommand(dir: string, disk: string): string {
-  return `daos_local disk replace ${shellWord(disk)}${isAbsolute(disk) ? '' : ' NEW'} --dir ${shellWord(dir)}`;
 }

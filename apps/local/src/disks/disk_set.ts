@@ -8,6 +8,7 @@ import { replaceReserved } from '@daos/native/internal';
 import type { Assembly } from './assembly.js';
 import { readKeptFiles } from './kept_files.js';
 import { encodeLabel, labelPath, type Label, type Member, type Membership } from './label.js';
+import { slotsOf } from './membership.js';
 import { placeOf } from './paths.js';
 import { describeFailure, probe } from './probe.js';
 import { nameOf, writeRecord, type DiskRecord } from './record.js';
@@ -20,6 +21,7 @@ export class DiskSet implements DiskRecord {
   membership: Membership;
   readonly places: DiskRecord['places'];
   servers: DiskRecord['servers'] = [];
+  verdict: DiskRecord['verdict'];
   readonly problems = new Map<number, string>();
   private files: Label['files'];
   private readonly locks = new Map<number, ProcessLock | undefined>();
@@ -34,7 +36,7 @@ export class DiskSet implements DiskRecord {
   }
 
   get slots(): number[] {
-    return [...this.membership.members.keys()];
+    return slotsOf(this.membership);
   }
   get attached(): number[] {
     return this.slots.filter((slot) => this.locks.has(slot));
@@ -51,10 +53,10 @@ export class DiskSet implements DiskRecord {
   }
 
   /** Throws if another process uses the disk. */
-  attach(slot: number, path: string): void {
+  attach(slot: number, path: string, isAside = this.places[slot]?.path === path && this.places[slot].isAside): void {
     assert(!this.locks.has(slot), 'a slot has one disk');
     this.locks.set(slot, lockDisk(path));
-    this.places[slot] = placeOf(path);
+    this.places[slot] = { ...placeOf(path), ...(isAside && { isAside }) };
     this.problems.delete(slot);
   }
 
@@ -70,6 +72,20 @@ export class DiskSet implements DiskRecord {
     await this.writeLabel(path, member, { ...this.membership, members });
     this.attach(slot, path);
     await this.commit({ members });
+  }
+
+  /** Ends a change: `member` is active, and the slots that it has replaced are free. Their labels stay as they are. */
+  async complete(slot: number): Promise<void> {
+    const { id, rank, replaces = [] } = this.member(slot);
+    for (const each of replaces) {
+      this.detach(each, '');
+      this.problems.delete(each);
+      this.places[each] = null;
+    }
+    const members = this.membership.members.map((member, each): Member =>
+      replaces.includes(each) ? { id: member.id, state: 'gone' } : member,
+    );
+    await this.commit({ members: members.with(slot, { id, rank, state: 'active' }) });
   }
 
   update(slot: number, member: Member): Promise<void> {
@@ -97,10 +113,12 @@ export class DiskSet implements DiskRecord {
 
   /** The record is a cache, so a full file system leaves it as it is. */
   save(): Promise<void> {
-    const { dir, membership, places, servers } = this;
-    return writeRecord({ dir, membership, places, servers, outages: Object.fromEntries(this.problems) }).catch((error: unknown) => {
-      if (!isNoRoom(error)) throw error;
-    });
+    const { dir, membership, places, servers, verdict } = this;
+    return writeRecord({ dir, membership, places, servers, verdict, outages: Object.fromEntries(this.problems) }).catch(
+      (error: unknown) => {
+        if (!isNoRoom(error)) throw error;
+      },
+    );
   }
 
   describeProblems(): string {

@@ -3,6 +3,7 @@ import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
 import { pause } from '@daos/common';
+import { getAttachInfo, poolQuery } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 import { FILE_CLASS_ATTRIBUTE } from '@daos/s3/internal';
 
@@ -11,15 +12,18 @@ import { POOL_LABEL } from '../storage/defaults.js';
 import type { TierBytes } from '../sizes.js';
 import { assemble, type Assembly, type DiskOptions } from './assembly.js';
 import { ChangeRunner } from './change_request.js';
-import { deviceWarnings } from './changes.js';
-import { DiskServers, replaceCommand, type ServerHost } from './disk_servers.js';
+import { deviceWarnings } from './device_warnings.js';
+import { DiskServers, type ServerHost } from './disk_servers.js';
 import { DiskSet } from './disk_set.js';
 import { restoreKeptFiles } from './kept_files.js';
 import { ENGINE_NAME } from './label.js';
-import { ERASURE_CODE, firstTierBytes } from './layout.js';
-import { REPLICAS_MAX, isUnfinished, resumedFrom, survivorOf } from './membership.js';
+import { ERASURE_CODE, VOTERS, firstTierBytes } from './layout.js';
+import { isUnfinished, successorOf } from './membership.js';
 import { problemOf } from './probe.js';
+import { Quorum } from './quorum.js';
+import { STEP } from './ranks.js';
 import { hasDisks, readRecord } from './record.js';
+import { replaceCommand } from './wording.js';
 
 const WATCH_MS = 1_000;
 
@@ -29,7 +33,7 @@ type Options = DiskOptions & { readonly capacity?: bigint | undefined };
  * The part of a local system that keeps it on several disks. Each disk is a server with one engine, and a fault domain.
  *
  * 1. `find` reads the labels. `open` locks the disks, and restores the system's directory from them.
- * 2. `startServers` formats new disks, resumes a mirror from one, or just starts those that work.
+ * 2. `startServers` formats new disks or starts those that work, and has the servers resume from these if they must.
  * 3. `markReady`, once the pool exists: from then on, no start formats. It continues an interrupted change.
  * 4. `watch` follows disks that fail and return, until `close`.
  */
@@ -40,6 +44,7 @@ export class DiskSystem {
   private readonly controller = new AbortController();
   private readonly set: DiskSet;
   private readonly servers: DiskServers;
+  private readonly quorum: Quorum;
 
   private constructor(
     private readonly host: ServerHost,
@@ -48,6 +53,7 @@ export class DiskSystem {
   ) {
     this.set = new DiskSet(host.folder.dir, assembly);
     this.servers = new DiskServers(this.set, host, this.controller.signal);
+    this.quorum = new Quorum(this.servers);
     this.changes = new ChangeRunner(this.servers);
   }
 
@@ -78,33 +84,31 @@ export class DiskSystem {
       host.onStep(`WARNING: these disks are older than the last run of the system in ${set.dir}, and may lack its latest writes`);
     // Otherwise the directory's files are the newer ones, and its owner may have removed some on purpose.
     if (record?.membership.generation !== set.membership.generation) await restoreKeptFiles(set.dir, this.assembly.files);
-    for (const warning of deviceWarnings(set)) host.onStep(warning);
+    for (const warning of deviceWarnings(set, (slot) => !set.problems.has(slot))) host.onStep(`WARNING: ${warning}`);
   }
 
   async startServers(): Promise<void> {
     const { set, servers, host } = this;
     await servers.configure();
-    const survivor = this.survivor();
-    if (survivor !== undefined) {
-      for (const slot of set.attached.filter((each) => each !== survivor)) set.detach(slot, 'it was not filled');
-      await set.commit(resumedFrom(set.membership, survivor));
-    }
     for (const [slot, problem] of set.problems) {
-      const remedy = `${set.member(slot).state === 'lost' ? 'To restore' : 'Bring it back; or to restore'} the redundancy`;
-      host.onStep(
-        `WARNING: starting without the disk ${set.name(slot)}: ${problem}. ${remedy}, run: ${replaceCommand(set.dir, set.name(slot))}`,
-      );
+      if (successorOf(set.membership, slot) !== undefined) continue;
+      const remedy = `Bring it back; or to restore the redundancy, run: ${replaceCommand(set.dir, set.name(slot))}`;
+      host.onStep(`WARNING: starting without the disk ${set.name(slot)}: ${problem}. ${remedy}`);
     }
     const slots = servers.formatted;
-    if (set.membership.phase === 'resuming') return servers.resume(slots[0] ?? 0);
     host.onStep(`starting the servers of ${slots.length} disk(s)`);
     for (const slot of slots) servers.start(slot);
     if (set.membership.phase === 'creating') {
       host.onStep('formatting storage');
       using ranks = await servers.connect();
-      await ranks.format(slots);
+      await ranks.format(servers.addressesOf(slots));
     }
-    await servers.untilJoined(slots);
+    const isInterrupted =
+      set.membership.phase === 'resuming' || this.assembly.probes.some(({ resumingAt }) => resumingAt === set.membership.generation);
+    await this.quorum.untilServing({
+      resumes: this.options.degraded === true || isInterrupted,
+      acceptsLoss: this.options.acceptLoss === true,
+    });
   }
 
   /** Gives a new pool the class of its files, before it has a container. */
@@ -118,9 +122,9 @@ export class DiskSystem {
   async markReady(): Promise<void> {
     const { set, servers } = this;
     if (set.membership.phase === 'creating') await this.completeCreation();
-    else await set.commit();
+    else await set.commit({ phase: 'ready' });
     await set.keepFiles();
-    const slot = set.attached.find((each) => isUnfinished(set.member(each)));
+    const slot = set.attached.find((each) => isUnfinished(set.member(each)) && successorOf(set.membership, each) === undefined);
     if (slot !== undefined && !servers.signal.aborted) this.changes.begin(set.name(slot), (changes) => changes.fill(slot));
   }
 
@@ -139,9 +143,8 @@ export class DiskSystem {
     };
     const round = async (): Promise<void> => {
       servers.signal.throwIfAborted();
-      if (set.membership.phase === 'resuming') throw new Error('the services were not restored from one disk: start again');
       await servers.tend().catch(warn);
-      servers.checkServable();
+      await this.quorum.check();
       await set.keepFiles().catch(warn);
     };
     try {
@@ -174,33 +177,31 @@ export class DiskSystem {
   }
 
   private attachDisks(): void {
-    const { set, servers, host } = this;
+    const { set, host } = this;
     const { probes } = this.assembly;
     for (const slot of set.slots) {
       const found = probes.find(({ path }) => path === set.name(slot));
-      const problem = problemOf(set.member(slot), found);
+      const problem = problemOf(set.membership, set.member(slot), found);
       if (problem === undefined) set.attach(slot, set.name(slot));
       else set.detach(slot, problem);
     }
-    if (this.survivor() === undefined) servers.checkServable(servers.formatted);
     for (const { path, problem = 'it was replaced' } of probes) {
       if (set.places.some((place) => place?.path === path)) continue;
       host.onStep(`WARNING: ${path} is not a disk of this system, and is not used: ${problem}. Omit it, or run "daos_local disk add"`);
     }
   }
 
-  /** The slot to resume from. Giving up a disk that was never filled needs no consent. */
-  private survivor(): number | undefined {
-    const { membership } = this.set;
-    const slot = survivorOf(membership, this.servers.formatted);
-    const others = membership.members.filter(({ state }, each) => each !== slot && state !== 'lost');
-    return others.length > 0 && (this.options.degraded || others.every(({ state }) => state === 'new')) ? slot : undefined;
-  }
-
   private async completeCreation(): Promise<void> {
     const { set, servers } = this;
     using ranks = await servers.connect();
-    await ranks.untilReplicated(POOL_LABEL, Math.min(set.slots.length, REPLICAS_MAX));
+    const isReplicated = async (): Promise<boolean> => {
+      const [{ msRanks }, { serviceRanks }] = await Promise.all([
+        getAttachInfo(ranks.client, { allRanks: true }),
+        poolQuery(ranks.client, POOL_LABEL, ['rebuild'], STEP),
+      ]);
+      return Math.min(msRanks.length, serviceRanks.length) >= Math.min(set.slots.length, VOTERS);
+    };
+    await ranks.until(() => 'the replicas of the services', isReplicated);
     const members = await Promise.all(set.slots.map(async (slot) => ({ ...set.member(slot), rank: await ranks.rankOf(slot) })));
     await set.commit({ phase: 'ready', members });
   }

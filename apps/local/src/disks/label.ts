@@ -4,36 +4,46 @@ import { join } from 'node:path';
 import { DaosError } from '@daos/common';
 import { z } from 'zod';
 
-const VERSION = 1;
+const VERSION = 2;
 export const LABEL_NAME = 'daos_disk.json';
 export const ENGINE_NAME = 'engine';
 /** What a disk held before it was replaced in place, until the refill is complete. */
 export const REPLACED_NAME = 'engine.replaced';
-/** Each disk costs two processes. */
+/** Where a disk that is replaced in place goes on serving until then: a disk of its own, within the new one. */
+export const ASIDE_NAME = 'replaced';
+/** Each disk costs two processes. A successor does not count. */
 export const DISKS_MAX = 16;
 
 const whole = z.int().nonnegative();
 
 const memberSchema = z.object({
   id: z.uuid(),
-  /** `new` until its engine has joined, and `filling` until it has its share. `lost`: the system was resumed without it. */
-  state: z.enum(['new', 'filling', 'active', 'lost']),
+  /**
+   * `new` until its engine has joined, and `filling` until it has its share. `lost`: the system was resumed without it, and has not
+   * readmitted it. `gone`: it was replaced, and the slot is free.
+   */
+  state: z.enum(['new', 'filling', 'active', 'lost', 'gone']),
   rank: whole.optional(),
-  /** The pool has yet to be extended to this slot. */
+  /** The pools have yet to be extended to this slot. */
   isAdded: z.boolean().optional(),
+  /** Until it is active: the slots whose place it takes. The first is the original, and the others have failed to replace that. */
+  replaces: z.array(whole).min(1).optional(),
 });
 
 export const membershipSchema = z.object({
   system: z.uuid(),
   /** Raised by every change, and by every start. */
   generation: whole,
-  /** Nothing is stored while it is `creating`. */
+  /** Nothing is stored while it is `creating`. Only 0.7.0 writes `resuming`. */
   phase: z.enum(['creating', 'resuming', 'ready']),
   targets: z.int().positive(),
   erasureCode: z.boolean(),
-  /** By slot, which is the number of the disk's server. A replacement takes the slot, and has another ID. */
-  members: z.array(memberSchema).min(2).max(DISKS_MAX),
-  /** Each time that one disk went on alone, with its generation before that. */
+  /** By slot, which is the number of the disk's server. */
+  members: z
+    .array(memberSchema)
+    .min(2)
+    .max(2 * DISKS_MAX),
+  /** Each time that some disks went on without the quorum, with their generation before that. */
   resumes: z.array(z.object({ id: z.uuid(), from: whole })),
 });
 
@@ -54,8 +64,10 @@ export function labelPath(disk: string): string {
   return join(disk, LABEL_NAME);
 }
 
+/** Version 1 as long as it can express the label. */
 export function encodeLabel(label: Label): string {
-  return `${JSON.stringify({ version: VERSION, sha256: checksumOf(label), label }, null, 1)}\n`;
+  const version = label.membership.members.some(({ state, replaces }) => state === 'gone' || replaces) ? VERSION : 1;
+  return `${JSON.stringify({ version, sha256: checksumOf(label), label }, null, 1)}\n`;
 }
 
 /** DER_DF_INCOMPT for a later version, DER_DF_INVAL for damage. */

@@ -4,15 +4,18 @@ import { join } from 'node:path';
 
 import { formatBytes } from '@daos/control';
 
-import { POOL_SHARE, rankTierBytes, type TierBytes } from '../sizes.js';
+import { DATA_RESERVE_BYTES, POOL_SHARE, rankTierBytes, type TierBytes } from '../sizes.js';
 import { sharingSpace } from './devices.js';
 import { ENGINE_NAME, type Membership } from './label.js';
+import { shareCount } from './membership.js';
 import { spaceOf } from './paths.js';
 import type { DiskRecord } from './record.js';
 
 const GIB = 2 ** 30;
 /** A format requires its size to be free, and other programs may write until then. */
 const FORMAT_SHARE = 0.95;
+/** More would not help data that tolerates one failure. */
+export const VOTERS = 3;
 const REPLICATION = { dataShards: 1, shards: 2 };
 export const ERASURE_CODE = { dataShards: 2, shards: 3, fileClass: 'EC_2P1GX' };
 
@@ -26,7 +29,7 @@ export function storageOf({ places, dir }: DiskRecord, slot: number): string {
 
 /** What `daos_server.yml` has for a disk. */
 export function diskServerSettings(slot: number): object {
-  return { fault_path: faultDomainOf(slot), mirror_services: true };
+  return { fault_path: faultDomainOf(slot), mirror_services: true, mgmt_svc_voters: VOTERS };
 }
 
 export function diskEngineSettings(storage: string): object {
@@ -43,12 +46,23 @@ export function diskEngineSettings(storage: string): object {
 }
 
 /** The tiers of each disk, for `capacity` bytes of files: also as one file, and also after the rebuild of a failed disk. */
-export function diskTierBytes(capacity: bigint, { members, targets, erasureCode }: Membership): TierBytes {
+export function diskTierBytes(capacity: bigint, membership: Membership): TierBytes {
+  const { targets, erasureCode } = membership;
   const { dataShards, shards } = erasureCode ? ERASURE_CODE : REPLICATION;
-  const disks = members.filter(({ isAdded }) => !isAdded).length;
+  const disks = shareCount(membership);
   const afterRebuild = shards / Math.max(disks - 1, shards);
   const ofOneFile = targets / Math.floor((disks * targets) / shards);
   return rankTierBytes((Number(capacity) * Math.max(afterRebuild, ofOneFile)) / dataShards, targets, disks);
+}
+
+/** Whether the other disks lack the space for the data of one that fails. With too few of them, nothing is rebuilt. */
+export function exceedsRebuild(
+  { totalBytes, freeBytes }: { readonly totalBytes: bigint; readonly freeBytes: bigint },
+  disks: number,
+  { targets, erasureCode }: Membership,
+): boolean {
+  const usableBytes = Number(totalBytes) - disks * targets * DATA_RESERVE_BYTES;
+  return disks > (erasureCode ? ERASURE_CODE : REPLICATION).shards && Number(totalBytes - freeBytes) > (usableBytes * (disks - 1)) / disks;
 }
 
 /** The tiers of a new pool; by default, most of the smallest disk. Throws if they do not fit. */

@@ -1,14 +1,18 @@
-// What follows from the labels of the disks. No I/O.
+// What follows from the labels of the disks. No I/O. Whether the disks can serve is for the servers to say.
 import { uuidGenerate } from '@daos/common';
 
 import type { Member, Membership } from './label.js';
 
-/** The first slots hold the system database. More would not help data that tolerates one failure. */
-export const REPLICAS_MAX = 3;
-
 export function newMembership(disks: number, targets: number, erasureCode: boolean): Membership {
   const members = Array.from({ length: disks }, (): Member => ({ id: uuidGenerate(), state: 'active' }));
   return { system: uuidGenerate(), generation: 0, phase: 'creating', targets, erasureCode, members, resumes: [] };
+}
+
+/** 0.7.0 gave a new disk the slot and the rank of the old one. If that was interrupted, it is an ordinary disk, which may be empty. */
+export function upgraded(membership: Membership): Membership {
+  const settled = (member: Member): Member =>
+    isUnfinished(member) && !member.isAdded && !member.replaces ? { ...member, state: 'active' } : member;
+  return { ...membership, members: membership.members.map(settled) };
 }
 
 /** Negative if `a` is older. */
@@ -22,31 +26,28 @@ export function hasDiverged(other: Membership, current: Membership): boolean {
   return other.generation > (current.resumes[other.resumes.length]?.from ?? Infinity);
 }
 
-/** Whether the disks in the slots `working` are a majority of the replicas of the system database. */
-export function hasQuorum({ members }: Membership, working: readonly number[]): boolean {
-  const voters = [...members.keys()].filter((slot) => slot < REPLICAS_MAX && members[slot]?.state !== 'lost');
-  return 2 * voters.filter((slot) => working.includes(slot)).length > voters.length;
-}
-
-/** Two disks, each of which holds everything. A third one counts once it is filled. */
-export function isMirror({ members }: Membership): boolean {
-  return members.filter(({ isAdded }) => !isAdded).length === 2;
-}
-
-/** The slot that a mirror has to go on from, if only one of its disks works. */
-export function survivorOf(membership: Membership, working: readonly number[]): number | undefined {
-  const { members } = membership;
-  const [slot = -1, ...others] = working.filter((each) => !members[each]?.isAdded);
-  return isMirror(membership) && others.length === 0 && members[slot]?.state === 'active' ? slot : undefined;
-}
-
-/** Gives up all disks but one. */
-export function resumedFrom({ members, resumes, generation }: Membership, survivor: number): Partial<Membership> {
+/** After the servers have resumed without the slots `lost`. */
+export function resumedWithout({ members, resumes, generation }: Membership, lost: readonly number[]): Partial<Membership> {
   return {
-    phase: 'resuming',
-    members: members.map((member, slot) => (slot === survivor ? member : { ...member, state: 'lost' })),
+    phase: 'ready',
+    members: members.map((member, slot) => (lost.includes(slot) && member.state === 'active' ? { ...member, state: 'lost' } : member)),
     resumes: [...resumes, { id: uuidGenerate(), from: generation }],
   };
+}
+
+export function slotsOf({ members }: Membership): number[] {
+  return [...members.keys()].filter((slot) => members[slot]?.state !== 'gone');
+}
+
+/** The disks that have a share of the pools. A disk and its successors count as one. */
+export function shareCount({ members }: Membership): number {
+  return members.filter(({ state, isAdded, replaces }) => state !== 'gone' && !isAdded && !replaces).length;
+}
+
+/** The slot that is to take the place of another. */
+export function successorOf({ members }: Membership, slot: number): number | undefined {
+  const found = [...members.keys()].filter((each) => members[each]?.replaces?.includes(slot));
+  return found.find((each) => !members.some(({ replaces }) => replaces?.includes(each)));
 }
 
 export function isUnfinished({ state }: Member): boolean {

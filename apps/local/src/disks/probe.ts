@@ -6,13 +6,25 @@ import { isDaosError, isNoRoom, pause } from '@daos/common';
 import { lackOfRoom } from '@daos/common/internal';
 import { errorMessage } from '@daos/gurt';
 
-import { ENGINE_NAME, LABEL_NAME, REPLACED_NAME, decodeLabel, labelPath, type Label, type Member } from './label.js';
+import {
+  ASIDE_NAME,
+  ENGINE_NAME,
+  LABEL_NAME,
+  REPLACED_NAME,
+  decodeLabel,
+  labelPath,
+  type Label,
+  type Member,
+  type Membership,
+} from './label.js';
 
 /** Longer than a disk takes to spin up. */
 const RESPONSE_MS_MAX = 30_000;
 /** What an empty file system has, and what an interrupted first write of a label leaves. */
 const IGNORED_NAMES = ['lost+found', '.zfs', `${LABEL_NAME}.new`, `${LABEL_NAME}.tmp`];
-const OWN_NAMES = [LABEL_NAME, ENGINE_NAME, REPLACED_NAME];
+/** On the survivors while the servers resume from them: the generation of the labels at that time. */
+export const RESUME_NAME = 'resuming';
+const OWN_NAMES = [LABEL_NAME, ENGINE_NAME, REPLACED_NAME, ASIDE_NAME, RESUME_NAME];
 /** A hung disk must not occupy one thread of the pool after another. */
 const inspections = new Map<string, Promise<Probe>>();
 const writes = new Map<string, Promise<string | undefined>>();
@@ -25,6 +37,10 @@ export interface Probe {
   /** `remains`: files of a disk, without a valid label. `occupied`: other files. */
   readonly content: 'absent' | 'empty' | 'disk' | 'remains' | 'occupied' | 'unusable';
   readonly label?: Label | undefined;
+  /** See `ASIDE_NAME`. */
+  readonly isAside?: boolean;
+  /** See `RESUME_NAME`. */
+  readonly resumingAt?: number | undefined;
   /** Why no engine can start from it. */
   readonly problem?: string;
   /** Of the engine's directory. They tell a disk from its copy. */
@@ -69,11 +85,13 @@ async function touch(path: string): Promise<string | undefined> {
 }
 
 /** Why the directory cannot serve as `member`. */
-export function problemOf(member: Member, found: Probe | undefined): string | undefined {
+export function problemOf({ generation }: Pick<Membership, 'generation'>, member: Member, found: Probe | undefined): string | undefined {
   if (!found) return 'it is in none of the given directories';
   if (found.content !== 'disk') return found.problem;
   if (found.label?.disk !== member.id) return 'it holds another disk, or one that was replaced';
-  if (member.state === 'lost') return 'it is outdated, because the system was resumed without it';
+  // Its copy of the system database would take the place of the newer ones.
+  if (found.resumingAt === found.label.membership.generation && found.resumingAt < generation)
+    return 'it is outdated, because a resume from it was interrupted, and the other disks have run since';
   return member.state === 'new' ? undefined : found.problem;
 }
 
@@ -83,7 +101,8 @@ async function inspect(path: string): Promise<Probe> {
     const names = (await readdir(path)).filter((name) => !IGNORED_NAMES.includes(name));
     if (names.includes(LABEL_NAME)) label = decodeLabel(await readFile(labelPath(path), 'utf8'));
     await access(path, constants.W_OK);
-    if (label) return { path, content: 'disk', label, ...(await inspectStorage(join(path, ENGINE_NAME))) };
+    const resumingAt = names.includes(RESUME_NAME) ? Number(await readFile(join(path, RESUME_NAME), 'utf8')) : undefined;
+    if (label) return { path, content: 'disk', label, resumingAt, ...(await inspectStorage(join(path, ENGINE_NAME))) };
     if (names.length === 0) return { path, content: 'empty', problem: 'it is empty' };
     const other = names.find((name) => !OWN_NAMES.includes(name));
     if (other === undefined) return { path, content: 'remains', problem: `its label ${LABEL_NAME} is missing` };

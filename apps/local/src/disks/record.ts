@@ -8,7 +8,7 @@ import { membershipSchema, parseJson } from './label.js';
 
 const VERSION = 1;
 const count = z.int().positive();
-const placeSchema = z.object({ path: z.string(), mountPoint: z.string() });
+const placeSchema = z.object({ path: z.string(), mountPoint: z.string(), isAside: z.boolean().optional() });
 const recordSchema = z.object({
   version: z.literal(VERSION),
   /** The directory for which it was written. */
@@ -18,6 +18,8 @@ const recordSchema = z.object({
   places: z.array(placeSchema.nullable()),
   /** By slot: why the running system does not use a disk. */
   outages: z.record(z.string(), z.string()).optional(),
+  /** Why the last run has ended, or waits. It holds while the same slots have problems. */
+  verdict: z.object({ text: z.string(), next: z.string(), out: z.array(z.int()) }).optional(),
   servers: z.array(z.object({ port: count, engines: z.array(z.object({ targets: count, fabricPort: count })).readonly() })).readonly(),
 });
 

@@ -1,17 +1,20 @@
-import type { PoolInfo } from '@daos/control';
-import { shellWord } from '@daos/gurt/internal';
-import type { PoolScrubResp } from '@daos/proto/mgmt/pool';
+// The state of each disk, from its directory and from what the servers report.
+import { smdQuery, systemReplace, type ControlClient, type PoolInfo } from '@daos/control';
 
-import type { SystemFolder } from '../folder.js';
-import { replaceCommand, resumeCommand } from './disk_servers.js';
+import type { PoolReport } from '../storage/pools.js';
+import { deviceWarnings } from './device_warnings.js';
 import type { Member } from './label.js';
-import { isMirror, isUnfinished, survivorOf } from './membership.js';
-import { spaceOf } from './paths.js';
+import { exceedsRebuild } from './layout.js';
+import { hasDiverged, isUnfinished, slotsOf, successorOf } from './membership.js';
+import { nextCommand } from './next.js';
+import { absentMount, spaceOf } from './paths.js';
 import { probe, problemOf, writeProblem, type Probe } from './probe.js';
-import { Ranks, type DiskPool } from './ranks.js';
+import { rankStateIn } from './ranks.js';
 import { nameOf, readRecord, type DiskRecord } from './record.js';
+import { inDiskTerms } from './wording.js';
 
 export const PROBE_TIMEOUT_MS = 5_000;
+const CALL = { timeoutMs: PROBE_TIMEOUT_MS };
 
 export interface DiskStatus {
   readonly path: string;
@@ -19,117 +22,167 @@ export interface DiskStatus {
   readonly state: 'ok' | 'stopped' | 'rebuilding' | 'down' | 'missing' | 'failed';
   /** Why it is missing or has failed. */
   readonly problem?: string;
+  /** The disk that is being filled to take its place. */
+  readonly successor?: string;
   readonly free_bytes: number | null;
   readonly total_bytes: number | null;
-  /** Only if the pool has counted any. */
+  /** Only if the pools have counted any. */
   readonly errors?: { readonly checksum: number; readonly repaired: number; readonly io: number };
 }
-
-export type DeviceErrors = PoolScrubResp['devices'];
 
 export interface DiskReport {
   readonly disks: readonly DiskStatus[];
   /** Further disks that can fail without a loss of data. */
   readonly failures_tolerated: number;
   readonly next: string | null;
+  /** Beside those of the pools. */
+  readonly notes?: readonly string[];
 }
 
-/**
- * Undefined for a system without `--disk`. `info` is a query with health, space, rebuild, and the disabled and dead engines; undefined if
- * that has failed.
- */
+/** A running system whose default pool has replied. */
+export interface Running {
+  readonly client: ControlClient;
+  readonly pools: readonly PoolReport[];
+}
+
+export interface DiskFacts extends DiskStatus {
+  readonly slot: number;
+  /** It can become its own successor as it is. */
+  readonly isReusable: boolean;
+}
+
+/** Undefined for a system without `--disk`. */
 export async function diskReport(
-  folder: SystemFolder,
-  info: PoolInfo | undefined,
-  errors: DeviceErrors = [],
+  dir: string,
+  running: Running | undefined,
+  isStarted = running !== undefined,
 ): Promise<DiskReport | undefined> {
-  const record = readRecord(folder.dir);
+  const record = readRecord(dir);
   if (!record) return undefined;
-  const pool = info?.rebuild?.state === 'busy' || info?.rebuild?.degraded ? await withFilling(folder, info).catch(() => info) : info;
-  const disks = await Promise.all(
-    record.membership.members.map(async (member, slot) => {
-      const path = nameOf(record, slot);
-      const outage = record.outages?.[slot];
-      const status = statusOf(
-        path,
-        member,
-        record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined,
-        pool,
-        // A stopped system does not record a repair.
-        pool || outage === undefined ? outage : await writeProblem(path, PROBE_TIMEOUT_MS),
-      );
-      const own = errors.find(({ rank }) => rank === member.rank);
-      if (!own) return status;
-      return { ...status, errors: { checksum: Number(own.checksumErrors), repaired: Number(own.repaired), io: Number(own.ioErrors) } };
+  const pools = running?.pools.flatMap(({ info }) => info ?? []) ?? [];
+  const [faulty, filling, change] = running
+    ? await Promise.all([
+        faultyRanks(running.client),
+        fillingRanks(running.client, pools),
+        systemReplace(running.client, 'query', CALL).catch(() => undefined),
+      ])
+    : [];
+  const isServing = ({ state, rank = -1 }: Member): boolean =>
+    state === 'active' && !pools.some(({ disabledRanks, deadRanks }) => disabledRanks?.has(rank) || deadRanks?.has(rank));
+  const stateOf = (member: Member): DiskStatus['state'] => {
+    if (!running) return 'stopped';
+    return isUnfinished(member) || filling?.has(member.rank ?? -1) ? 'rebuilding' : isServing(member) ? 'ok' : 'down';
+  };
+  const all = await Promise.all(
+    slotsOf(record.membership).map(async (slot): Promise<DiskFacts> => {
+      const [path, member, outage] = [nameOf(record, slot), record.membership.members[slot] as Member, record.outages?.[slot]];
+      const found = record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined;
+      // A stopped system does not record a repair.
+      const known = running || outage === undefined ? outage : await writeProblem(path, PROBE_TIMEOUT_MS);
+      const problem = problemOf(record.membership, member, found) ?? known ?? faulty?.get(member.rank ?? -1);
+      const successor = successorOf(record.membership, slot);
+      return {
+        ...{ slot, path, isReusable: problem !== undefined && (await isReusable(record, slot, found)) },
+        ...(problem === undefined ? workingStatus(path, stateOf(member)) : failedStatus(found, problem)),
+        ...(successor !== undefined && { successor: nameOf(record, successor) }),
+        ...errorsOf(member, running?.pools ?? []),
+      };
     }),
   );
-  return { disks, failures_tolerated: toleranceOf(record, disks, pool), next: nextCommand(folder, record, disks, pool) };
+  const disks = all.filter(({ slot, successor }) => successor === undefined || record.places[slot]);
+  const shared = deviceWarnings(record, (slot) => all.some((disk) => disk.slot === slot && disk.problem === undefined));
+  const out = all.filter(({ problem }) => problem !== undefined).map(({ slot }) => slot);
+  const verdict = record.verdict?.out.join() === out.join() ? record.verdict : undefined;
+  const notes = [
+    ...(verdict ? [verdict.text] : []),
+    ...(change?.state === 'blocked' ? [change.detail] : []),
+    ...[...shared, ...pools.flatMap((pool) => spaceWarning(record, pool))].map((text) => `warning: ${text}`),
+  ];
+  return {
+    disks: disks.map(({ slot: _slot, isReusable: _isReusable, ...status }) => status),
+    failures_tolerated: shared.length > 0 ? 0 : toleranceOf(record, all, running?.pools),
+    next: nextCommand({ record, disks, isStarted, isServing: running !== undefined, verdict: verdict?.next }),
+    ...(notes.length > 0 && { notes: notes.map((text) => inDiskTerms(text, record)) }),
+  };
 }
 
 /** Throws unless all disks are in use: one that is out would return with its former size. */
 export function checkResizable(dir: string): void {
   const record = readRecord(dir);
-  const slot = record?.membership.members.findIndex(({ state }, each) => state !== 'active' || record.outages?.[each]) ?? -1;
-  if (record && slot >= 0) throw new Error(`the disk ${nameOf(record, slot)} is not in service: bring it back or replace it first`);
+  const slot =
+    record && slotsOf(record.membership).find((each) => record.membership.members[each]?.state !== 'active' || record.outages?.[each]);
+  if (record && slot !== undefined)
+    throw new Error(`the disk ${nameOf(record, slot)} is not in service: bring it back or replace it first`);
 }
 
-export function isServing({ state, rank = -1 }: Member, { disabledRanks, deadRanks, fillingRanks }: DiskPool): boolean {
-  return state === 'active' && !disabledRanks?.has(rank) && !deadRanks?.has(rank) && !fillingRanks?.includes(rank);
-}
-
-async function withFilling(folder: SystemFolder, pool: PoolInfo): Promise<DiskPool> {
-  using ranks = await Ranks.connect(folder.controlConfig, AbortSignal.timeout(PROBE_TIMEOUT_MS));
-  return await ranks.withFilling(pool);
-}
-
-function statusOf(path: string, member: Member, found: Probe | undefined, pool: DiskPool | undefined, outage?: string): DiskStatus {
-  const problem = problemOf(member, found) ?? outage;
-  if (problem !== undefined) {
-    const isMissing = !found || found.content === 'absent' || found.content === 'empty';
-    return { path, state: isMissing ? 'missing' : 'failed', problem, free_bytes: null, total_bytes: null };
-  }
-  const { freeBytes = null, totalBytes = null } = spaceOf(path) ?? {};
-  return { path, state: stateOf(member, pool), free_bytes: freeBytes, total_bytes: totalBytes };
-}
-
-function stateOf(member: Member, pool: DiskPool | undefined): DiskStatus['state'] {
-  if (!pool) return 'stopped';
-  if (isUnfinished(member) || pool.fillingRanks?.includes(member.rank ?? -1)) return 'rebuilding';
-  return isServing(member, pool) ? 'ok' : 'down';
-}
-
-function toleranceOf({ membership }: DiskRecord, disks: readonly DiskStatus[], pool: PoolInfo | undefined): number {
-  const { members } = membership;
-  const out = members.filter((member, slot) => !member.isAdded && (member.state !== 'active' || disks[slot]?.problem !== undefined));
-  if (!pool?.health) return out.length === 0 ? 1 : 0;
-  // The pool notices a failure some seconds later.
-  if (out.some(({ rank = -1 }) => !pool.disabledRanks?.has(rank))) return 0;
-  const { containers, serviceFailures, managementFailures = 0 } = pool.health;
-  // A mirror restores its services from either replica.
-  const services = isMirror(membership) ? pool.serviceRanks.length - 1 : Math.min(serviceFailures, managementFailures);
-  return Math.max(0, Math.min(services, ...containers.map(({ failures }) => failures)));
-}
-
-function nextCommand(
-  { controlConfig }: SystemFolder,
-  record: DiskRecord,
-  disks: readonly DiskStatus[],
-  pool: PoolInfo | undefined,
-): string | null {
-  const { dir, membership } = record;
-  if (!pool) {
-    const intact = [...disks.keys()].filter((slot) => disks[slot]?.problem === undefined);
-    const survivor = survivorOf(membership, intact);
-    return survivor === undefined ? `daos_local start --dir ${shellWord(dir)}` : resumeCommand(dir, nameOf(record, survivor));
-  }
-  const broken = disks.findIndex(({ problem }) => problem !== undefined);
-  const slot = broken >= 0 || pool.rebuild?.state === 'busy' ? broken : membership.members.findIndex(isUnfinished);
-  if (slot >= 0) return replaceCommand(dir, nameOf(record, slot));
-  if (disks.every(({ state }) => state === 'ok')) return null;
-  // The pool's other advice is for a cluster: here, servers are started without a command.
-  const advice = pool.health?.problems.find(({ command }) => /^dmg pool (reintegrate|query)/.test(command));
-  return (
-    advice?.command.replace('dmg', () => `dmg -o ${shellWord(controlConfig)}`) ??
-    `daos_local status --dir ${shellWord(dir)}  # again, until the disk has caught up`
+/** The ranks whose data the servers cannot use, with the reason. */
+export async function faultyRanks(client: ControlClient): Promise<Map<number, string>> {
+  const { answers } = await smdQuery(client, { about: 'devices', ...CALL });
+  const devices = answers.flatMap(({ response }) => response.ranks.flatMap((rank) => rank.devices));
+  return new Map(
+    devices.flatMap(({ rank, problem, tgtIds }) => (problem !== undefined && tgtIds.length > 0 ? [[rank, problem] as const] : [])),
   );
+}
+
+/** A query counts a rank as enabled while it is still being filled. */
+async function fillingRanks(client: ControlClient, pools: readonly PoolInfo[]): Promise<Set<number>> {
+  const moving = pools.filter(({ rebuild }) => rebuild?.state === 'busy' || rebuild?.degraded);
+  const asked = moving.flatMap(({ uuid, enabledRanks, deadRanks }) =>
+    (enabledRanks?.ranks ?? []).flatMap((rank) => (deadRanks?.has(rank) ? [] : { uuid, rank })),
+  );
+  const states = await Promise.all(asked.map(({ uuid, rank }) => rankStateIn(client, uuid, rank, CALL).catch(() => undefined)));
+  return new Set(asked.filter((_, index) => states[index] === 'up').map(({ rank }) => rank));
+}
+
+function workingStatus(path: string, state: DiskStatus['state']): Omit<DiskStatus, 'path'> {
+  const { freeBytes = null, totalBytes = null } = spaceOf(path) ?? {};
+  return { state, free_bytes: freeBytes, total_bytes: totalBytes };
+}
+
+function failedStatus(found: Probe | undefined, problem: string): Omit<DiskStatus, 'path'> {
+  const isMissing = !found || found.content === 'absent' || found.content === 'empty';
+  return { state: isMissing ? 'missing' : 'failed', problem, free_bytes: null, total_bytes: null };
+}
+
+async function isReusable({ places, membership }: DiskRecord, slot: number, found: Probe | undefined): Promise<boolean> {
+  const place = places[slot];
+  if (!place || !found || !['empty', 'disk', 'remains'].includes(found.content) || absentMount(place.path, place.mountPoint) !== undefined)
+    return false;
+  if (!found.label) return true;
+  const own = found.label.membership;
+  return (
+    own.system === membership.system && !hasDiverged(own, membership) && (await writeProblem(place.path, PROBE_TIMEOUT_MS)) === undefined
+  );
+}
+
+function errorsOf({ rank }: Member, pools: readonly PoolReport[]): Pick<DiskStatus, 'errors'> {
+  const own = pools.flatMap(({ scrub }) => scrub?.devices.filter((device) => device.rank === rank) ?? []);
+  const sum = (name: 'checksumErrors' | 'repaired' | 'ioErrors'): number => own.reduce((total, device) => total + Number(device[name]), 0);
+  return own.length === 0 ? {} : { errors: { checksum: sum('checksumErrors'), repaired: sum('repaired'), io: sum('ioErrors') } };
+}
+
+function spaceWarning({ membership }: DiskRecord, { label, tiers, activeTargets, disabledTargets }: PoolInfo): string[] {
+  const data = tiers?.at(-1);
+  if (!data || disabledTargets > 0 || !exceedsRebuild(data, activeTargets / membership.targets, membership)) return [];
+  return [
+    `pool ${label} stores more than the other disks can take when one fails, so it would have no redundancy until that is replaced: resize it, add a disk, or delete data`,
+  ];
+}
+
+function toleranceOf({ membership }: DiskRecord, disks: readonly DiskFacts[], pools: readonly PoolReport[] | undefined): number {
+  const members = disks.map(({ slot, problem }) => ({ ...(membership.members[slot] as Member), problem }));
+  const out = members.filter(
+    ({ isAdded, replaces, state, problem }) => !isAdded && !replaces && (state !== 'active' || problem !== undefined),
+  );
+  if (!pools) return out.length === 0 ? 1 : 0;
+  const ofPool = ({ info }: PoolReport): number => {
+    // The pool notices a failure some seconds later.
+    if (!info?.health || out.some(({ rank = -1 }) => info.enabledRanks?.has(rank))) return 0;
+    const { containers, serviceFailures, managementFailures = 0 } = info.health;
+    // A service of two replicas is restored from either, because each has all that was committed.
+    const isMirrored = info.serviceRanks.length === 2 && !out.some(({ rank = -1 }) => info.serviceRanks.includes(rank));
+    const database = members.length - out.length === 2 ? 1 : managementFailures;
+    return Math.min(isMirrored ? 1 : serviceFailures, database, ...containers.map(({ failures }) => failures));
+  };
+  return Math.max(0, Math.min(...pools.map(ofPool)));
 }

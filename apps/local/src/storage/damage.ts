@@ -1,11 +1,9 @@
 import { daosInit } from '@daos/client';
-import { ControlClient, loadControlConfig, poolList, poolScrub } from '@daos/control';
 import { damageSubject, dfsNameDamage } from '@daos/dfs/internal';
 import type { PoolScrubResp } from '@daos/proto/mgmt/pool';
 
 import type { SystemFolder } from '../folder.js';
 
-const QUERY_TIMEOUT_MS = 4000;
 /** `status` does not wait longer for paths. */
 const SEARCH_MS = 4000;
 /** The console asks every few seconds. */
@@ -21,16 +19,6 @@ export interface DamagedItem {
 
 /** By pool. */
 const names = new Map<string, { readonly key: string; readonly atMs: number; readonly items: DamagedItem[] }>();
-
-/** The status of each pool that replies, by its name. */
-export async function queryScrubs(folder: SystemFolder): Promise<Map<string, PoolScrubResp>> {
-  using client = new ControlClient(await loadControlConfig(folder.controlConfig));
-  const options = { timeoutMs: QUERY_TIMEOUT_MS };
-  const { pools = [] } = (await poolList(client, { noQuery: true }, options).catch(() => undefined)) ?? {};
-  const query = async (pool: string): Promise<[string, PoolScrubResp]> => [pool, await poolScrub(client, pool, 'query', options)];
-  const replies = await Promise.allSettled(pools.map(({ label, uuid }) => query(label || uuid)));
-  return new Map(replies.flatMap((reply) => (reply.status === 'fulfilled' ? [reply.value] : [])));
-}
 
 /** Looks for the paths as the user who runs this, for at most `searchMs`. */
 export async function damagedItems(

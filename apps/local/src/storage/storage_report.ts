@@ -1,11 +1,9 @@
 import { stat } from 'node:fs/promises';
 import { dirname, join } from 'node:path';
 
-import type { PoolInfo } from '@daos/control';
-
 import { spaceOf } from '../disks/paths.js';
 import { SILENT, roomProblem } from '../disks/probe.js';
-import { PROBE_TIMEOUT_MS, diskReport, type DeviceErrors, type DiskReport } from '../disks/report.js';
+import { PROBE_TIMEOUT_MS, diskReport, type DiskReport, type Running } from '../disks/report.js';
 import type { SystemFolder } from '../folder.js';
 import { readStoredServer, type StoredServer } from '../stored_config.js';
 
@@ -15,9 +13,13 @@ export interface StorageReport extends Omit<DiskReport, 'disks'> {
   readonly disks: readonly DiskStatus[];
 }
 
-/** The disks of any system. One is `full` by the rule by which its server reports that. `pool`: undefined if it is stopped or silent. */
-export async function storageReport(folder: SystemFolder, pool: PoolInfo | undefined, errors?: DeviceErrors): Promise<StorageReport> {
-  const report = (await diskReport(folder, pool, errors)) ?? { disks: await fileSystemsOf(folder), failures_tolerated: 0, next: null };
+/** The disks of any system. One is `full` by the rule by which its server reports that. `running`: undefined if it is stopped or silent. */
+export async function storageReport(folder: SystemFolder, running: Running | undefined, isStarted?: boolean): Promise<StorageReport> {
+  const report = (await diskReport(folder.dir, running, isStarted)) ?? {
+    disks: await fileSystemsOf(folder),
+    failures_tolerated: 0,
+    next: null,
+  };
   return { ...report, disks: await Promise.all(report.disks.map(withRoomTested)) };
 }
 

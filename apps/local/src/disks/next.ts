@@ -1,0 +1,43 @@
+// The command that the state of the disks calls for. No I/O.
+import { startCommand } from '../start_options.js';
+import { pathsOf } from './assembly.js';
+import { isUnfinished } from './membership.js';
+import type { DiskRecord } from './record.js';
+import type { DiskFacts } from './report.js';
+import { replaceCommand, resumeCommand } from './wording.js';
+
+export interface Situation {
+  readonly record: DiskRecord;
+  readonly disks: readonly DiskFacts[];
+  /** `daos_local start` is running. */
+  readonly isStarted: boolean;
+  readonly isServing: boolean;
+  /** What followed from the servers' last report on these disks. */
+  readonly verdict: string | undefined;
+}
+
+/** Null leaves it to the advice of the pools. */
+export function nextCommand({ record, disks, isStarted, isServing, verdict }: Situation): string | null {
+  const { dir, membership, places } = record;
+  const staying = disks.filter(({ successor }) => successor === undefined);
+  const broken = staying.filter(({ problem }) => problem !== undefined);
+  if (!isServing) {
+    if (isStarted || verdict !== undefined) return verdict ?? null;
+    const intact = pathsOf({ places: disks.map(({ slot, problem }) => (problem === undefined ? (places[slot] ?? null) : null)) });
+    if (intact.length === 0) return `${startCommand(dir)}  # after mounting the disks`;
+    // Only the servers know whether the others have a quorum, and this command works either way.
+    const isNew = broken.some(({ slot }) => membership.members[slot]?.state !== 'lost');
+    return isNew ? resumeCommand(dir, intact) : startCommand(dir);
+  }
+  if (verdict !== undefined) return verdict;
+  const isChanging =
+    (wanted: 'replaces' | 'isAdded') =>
+    ({ slot }: DiskFacts): boolean => {
+      const member = membership.members[slot];
+      return member !== undefined && isUnfinished(member) && member[wanted] !== undefined;
+    };
+  const disk = staying.find(isChanging('replaces')) ?? broken[0] ?? staying.find(isChanging('isAdded'));
+  if (!disk) return null;
+  const isReady = disk.problem === undefined || disk.isReusable;
+  return replaceCommand(dir, disk.path) + (isReady || !places[disk.slot] ? '' : '  # after mounting a new disk there');
+}
