@@ -95,10 +95,10 @@ function withAdditions(random: Random, configuration: Configuration): Configurat
   return { ...configuration, hasPreviousServers: true, ranks: 3, hasServerPerRank: true, hasSpareRank: false };
 }
 
-/** `daos_local` has its own pool, container and gateway. */
+/** `daos_local` has its own container and gateway. */
 function withFeatures(random: Random, configuration: Configuration): Configuration {
   const half = (): boolean => !configuration.hasDisks && random.below(2) === 0;
-  return { ...configuration, hasLifecycle: half(), hasSmallChunks: half(), hasSecondPool: half() };
+  return { ...configuration, hasLifecycle: half(), hasSmallChunks: half(), hasSecondPool: random.below(2) === 0 };
 }
 
 function diskConfigurationOf(random: Random): Configuration {

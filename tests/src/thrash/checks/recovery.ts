@@ -6,7 +6,7 @@ import { returnToService } from '../system/repair.js';
 import { PLAIN, SECOND_POOL } from '../system/second_pool.js';
 import type { World } from '../world.js';
 import { restorePlain } from './second_pool.js';
-import { STATUS_PAUSE_MS, statusText } from './status.js';
+import { STATUS_PAUSE_MS, statusText, toleratedBy } from './status.js';
 
 const RECOVERY_MS_MAX = 180_000;
 /** A disk that works returns by itself, so the advice of `status` is followed only when it has stood this long. */
@@ -98,11 +98,10 @@ export class Recovery {
     const { host } = world;
     await world.sleep(STATUS_PAUSE_MS);
     await world.connect();
-    if (host.pendingChange !== undefined) await world.run(host.pendingChange);
-    host.pendingChange = undefined;
+    await host.makeChanges((command) => world.run(command));
     const status = await host.service.status();
     if (this.advice?.command !== status.next) this.advice = { command: status.next, sinceMs: world.nowMs() };
-    if (status.failures_tolerated > 0 && status.disks.every(({ state }) => state === 'ok')) return;
+    if (status.failures_tolerated >= toleratedBy(world) && status.disks.every(({ state }) => state === 'ok')) return;
     if (status.next !== null && world.nowMs() > this.advice.sinceMs + PATIENCE_MS) await this.follow(status.next, statusText(status));
     throw new Error(statusText(status));
   }

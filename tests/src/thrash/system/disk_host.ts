@@ -6,6 +6,8 @@ import type { Daemon, LocalService } from '../../local/local_service.js';
 import type { Configuration } from '../plan.js';
 import type { Deployment } from './deployment.js';
 import type { Disks } from './disks.js';
+import type { Programs } from './programs.js';
+import { createSecondPool } from './second_pool.js';
 
 /** A mount point, and the drive that belongs there. */
 export interface Bay {
@@ -18,8 +20,8 @@ export class DiskHost implements Deployment {
   readonly bays: Bay[] = [];
   /** An operation is at the disks, and starts the system itself. */
   isAttended = false;
-  /** A `daos_local disk` command that has yet to succeed. */
-  pendingChange: string | undefined;
+  /** The `daos_local disk` commands that have yet to succeed, in order. */
+  readonly pendingChanges: string[] = [];
   /** Until a start has succeeded with them. Later starts rely on the directory. */
   private options: string[] = [];
   private isClosed = false;
@@ -28,6 +30,7 @@ export class DiskHost implements Deployment {
     readonly service: LocalService,
     private readonly disks: Disks,
     private readonly configuration: Configuration,
+    private readonly programs: Programs,
   ) {}
 
   /** Two disks do not serve without each other until one is resumed. */
@@ -41,6 +44,7 @@ export class DiskHost implements Deployment {
     const code = redundancy === 'parity' ? ['--erasure-code'] : [];
     this.startNextFrom(this.bays, `--targets=${targets}`, `--size=${isPoolSmall ? 150 : 600}MB`, ...code);
     await this.restartDead();
+    if (this.configuration.hasSecondPool) await createSecondPool(this.programs, this.configuration);
   }
 
   newBay(drive = this.disks.newDrive()): Bay {
@@ -60,6 +64,17 @@ export class DiskHost implements Deployment {
 
   command(words: string): string {
     return `daos_local ${words} --dir ${this.service.dir}`;
+  }
+
+  requestChange(words: string): void {
+    this.pendingChanges.push(this.command(`disk ${words}`));
+  }
+
+  async makeChanges(run: (command: string) => Promise<unknown>): Promise<void> {
+    for (let [next] = this.pendingChanges; next !== undefined; [next] = this.pendingChanges) {
+      await run(next);
+      if (this.pendingChanges[0] === next) this.pendingChanges.shift();
+    }
   }
 
   daemons(): Daemon[] {

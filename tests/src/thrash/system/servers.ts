@@ -35,7 +35,7 @@ export class Servers {
     this.folder = new LocalSystem({ dir: join(dir, 'system') }).folder;
     this.programs = new Programs(checkout, this.folder);
     this.deployment = configuration.hasDisks
-      ? new DiskHost(new LocalService(this.folder.dir, checkout), this.disks, configuration)
+      ? new DiskHost(new LocalService(this.folder.dir, checkout), this.disks, configuration, this.programs)
       : new Cluster(this.folder.dir, checkout, this.disks, this.programs, configuration);
   }
 

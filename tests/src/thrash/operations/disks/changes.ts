@@ -14,7 +14,7 @@ const addDisk: Operation = {
   ...diskOperation('addDisk', 'administrator', async ({ host }) => {
     const bay = host.newBay();
     host.bays.push(bay);
-    host.pendingChange = host.command(`disk add ${bay.path}`);
+    host.requestChange(`add ${bay.path}`);
   }),
   refused: ({ host, dir }) => [dir, `${dir}/missing`, `${dir}/steps.log`].map((path) => host.command(`disk add ${path}`)),
 };

@@ -4,7 +4,7 @@ import type { World } from '../../world.js';
 import type { Operation, Role } from '../operation.js';
 import type { Step } from '../step.js';
 
-/** `work` gets a random disk, and leaves all bays filled. Then the system is started, and gets the change that `work` has asked for. */
+/** `work` gets a random disk, and leaves all bays filled. Then the system is started, and gets the changes that `work` has asked for. */
 export function diskOperation(name: string, role: Role, work: (world: World, step: Step, bay: Bay) => Promise<void>): Operation {
   async function run(world: World, step: Step): Promise<void> {
     const { host } = world;
@@ -16,8 +16,7 @@ export function diskOperation(name: string, role: Role, work: (world: World, ste
     try {
       await work(world, step, bay);
       await host.restartDead();
-      if (host.pendingChange !== undefined) await step.command(host.pendingChange);
-      host.pendingChange = undefined;
+      await host.makeChanges((command) => step.command(command));
     } finally {
       host.isAttended = false;
     }
@@ -37,6 +36,6 @@ export async function shutDown(world: World, step: Step): Promise<void> {
 /** Gives the bay a new drive under a new path. */
 export function replaceElsewhere({ host }: World, bay: Bay): void {
   const next = host.newBay();
-  host.pendingChange = host.command(`disk replace ${bay.path} ${next.path}`);
+  host.requestChange(`replace ${bay.path} ${next.path}`);
   Object.assign(bay, next);
 }

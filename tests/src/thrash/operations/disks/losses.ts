@@ -2,7 +2,7 @@ import { readdirSync } from 'node:fs';
 
 import { errorMessage } from '@daos/gurt';
 
-import { checkLossReported } from '../../checks/status.js';
+import { checkLossReported, checkReported, checkToleratedAgain } from '../../checks/status.js';
 import { AGENT_FAULT, UNREADABLE_MAPPING } from '../../model/conditions.js';
 import { Violation } from '../../model/violation.js';
 import type { Bay } from '../../system/disk_host.js';
@@ -13,15 +13,13 @@ import { diskOperation, replaceElsewhere, shutDown } from './disk_operation.js';
 
 const FAILOVER_MS_MAX = 120_000;
 
-/** All files can be read without the disk. A mirror is resumed for that. */
-async function serveWithout(world: World, step: Step, bay: Bay): Promise<void> {
+/** All files can be read without the disk, and any that was `lost` before. A last disk is resumed for that. */
+async function serveWithout(world: World, step: Step, bay: Bay, lost?: Bay): Promise<void> {
   const { host } = world;
-  if (host.isMirror) {
+  const others = host.bays.filter((other) => other !== bay && other !== lost);
+  if (others.length === 1) {
     await shutDown(world, step);
-    host.startNextFrom(
-      host.bays.filter((other) => other !== bay),
-      '--degraded',
-    );
+    host.startNextFrom(others, '--degraded');
   }
   const read = async (): Promise<void> => {
     await host.restartDead();
@@ -35,9 +33,9 @@ async function serveWithout(world: World, step: Step, bay: Bay): Promise<void> {
 }
 
 /** When one of two disks fails, `daos_local` exits with its agent. */
-function expectFailingDisk({ conditions, failures, host }: World): void {
+function expectFailingDisk({ conditions, failures, host }: World, isOneOfTwo = host.isMirror): void {
   conditions.begin(UNREADABLE_MAPPING);
-  if (!host.isMirror) return;
+  if (!isOneOfTwo) return;
   conditions.begin(AGENT_FAULT);
   failures.addAll();
 }
@@ -53,17 +51,37 @@ function mountAgain(world: World, { path, drive }: Bay): void {
 const diskDies = diskOperation('diskDies', 'fault', async (world, step, bay) => {
   const { host, servers } = world;
   expectFailingDisk(world);
+  world.failures.hasLostDevice = true;
   bay.drive.device.unplug();
   await checkLossReported(world, bay);
   await serveWithout(world, step, bay);
   if (step.oneIn(2)) return replaceElsewhere(world, bay);
   bay.drive.unmount();
-  host.pendingChange = host.command(`disk replace ${bay.path}`);
   // too early: nothing is mounted yet
-  world.log(await world.run(host.pendingChange).catch(errorMessage));
+  world.log(await world.run(host.command(`disk replace ${bay.path}`)).catch(errorMessage));
+  host.requestChange(`replace ${bay.path}`);
   bay.drive = servers.disks.newDrive();
   mountAgain(world, bay);
 });
+
+/** The second dies when `status` tolerates that again, so the two count as one failure. */
+const twoDisksDie: Operation = {
+  ...diskOperation('twoDisksDie', 'fault', async (world, step, first) => {
+    const { host } = world;
+    expectFailingDisk(world, host.bays.length === 3);
+    first.drive.device.unplug();
+    await checkLossReported(world, first);
+    await checkToleratedAgain(world, first);
+    const second = step.pick(host.bays.filter((other) => other !== first));
+    world.log(`the second is ${second.path}`);
+    second.drive.device.unplug();
+    await checkReported(world, second, /missing|failed|down/);
+    await serveWithout(world, step, second, first);
+    for (const bay of step.oneIn(2) ? [first, second] : [second, first]) replaceElsewhere(world, bay);
+  }),
+  // A new file needs three disks for a stripe, and data without redundancy tolerates nothing.
+  applies: ({ hasDisks, ranks, redundancy, hasSecondPool }) => hasDisks && !hasSecondPool && ranks >= (redundancy === 'parity' ? 5 : 3),
+};
 
 /** All I/O fails, as with a loose cable, and the disk returns with its data. */
 const diskDropsOut = diskOperation('diskDropsOut', 'fault', async (world, step, bay) => {
@@ -81,16 +99,14 @@ const diskDropsOut = diskOperation('diskDropsOut', 'fault', async (world, step, 
   mountAgain(world, bay);
 });
 
-/** The disk is mounted late. A mirror has been resumed by then, and refills it. */
+/** The disk is mounted late. A mirror has been resumed by then, and readmits it. */
 const startWithoutDisk = diskOperation('startWithoutDisk', 'fault', async (world, step, bay) => {
-  const { host } = world;
   await shutDown(world, step);
   bay.drive.unmount();
   await serveWithout(world, step, bay);
   await checkLossReported(world, bay);
   if (step.oneIn(3)) await shutDown(world, step);
   mountAgain(world, bay);
-  if (host.isMirror) host.pendingChange = host.command(`disk replace ${bay.path}`);
 });
 
-export const diskLosses: readonly Operation[] = [diskDies, diskDropsOut, startWithoutDisk];
+export const diskLosses: readonly Operation[] = [diskDies, twoDisksDie, diskDropsOut, startWithoutDisk];
