@@ -57,6 +57,7 @@ type MgmtSvcClient interface {
 	SystemDrain(ctx context.Context, in *SystemDrainReq, opts ...grpc.CallOption) (*SystemDrainResp, error)
 	SystemRebuildManage(ctx context.Context, in *SystemRebuildManageReq, opts ...grpc.CallOption) (*SystemRebuildManageResp, error)
 	SystemSelfHealEval(ctx context.Context, in *SystemSelfHealEvalReq, opts ...grpc.CallOption) (*DaosResp, error)
+	SystemReplace(ctx context.Context, in *SystemReplaceReq, opts ...grpc.CallOption) (*SystemReplaceResp, error)
 	SystemRecover(ctx context.Context, in *SystemRecoverReq, opts ...grpc.CallOption) (*SystemRecoverResp, error)
 	SystemErase(ctx context.Context, in *SystemEraseReq, opts ...grpc.CallOption) (*SystemEraseResp, error)
 	SystemCleanup(ctx context.Context, in *SystemCleanupReq, opts ...grpc.CallOption) (*SystemCleanupResp, error)
@@ -428,6 +429,15 @@ func (c *mgmtSvcClient) SystemSelfHealEval(ctx context.Context, in *SystemSelfHe
 	return out, nil
 }
 
+func (c *mgmtSvcClient) SystemReplace(ctx context.Context, in *SystemReplaceReq, opts ...grpc.CallOption) (*SystemReplaceResp, error) {
+	out := new(SystemReplaceResp)
+	err := c.cc.Invoke(ctx, "/mgmt.MgmtSvc/SystemReplace", in, out, opts...)
+	if err != nil {
+		return nil, err
+	}
+	return out, nil
+}
+
 func (c *mgmtSvcClient) SystemRecover(ctx context.Context, in *SystemRecoverReq, opts ...grpc.CallOption) (*SystemRecoverResp, error) {
 	out := new(SystemRecoverResp)
 	err := c.cc.Invoke(ctx, "/mgmt.MgmtSvc/SystemRecover", in, out, opts...)
@@ -641,6 +651,7 @@ type MgmtSvcServer interface {
 	SystemDrain(context.Context, *SystemDrainReq) (*SystemDrainResp, error)
 	SystemRebuildManage(context.Context, *SystemRebuildManageReq) (*SystemRebuildManageResp, error)
 	SystemSelfHealEval(context.Context, *SystemSelfHealEvalReq) (*DaosResp, error)
+	SystemReplace(context.Context, *SystemReplaceReq) (*SystemReplaceResp, error)
 	SystemRecover(context.Context, *SystemRecoverReq) (*SystemRecoverResp, error)
 	SystemErase(context.Context, *SystemEraseReq) (*SystemEraseResp, error)
 	SystemCleanup(context.Context, *SystemCleanupReq) (*SystemCleanupResp, error)
@@ -780,6 +791,9 @@ func (UnimplementedMgmtSvcServer) SystemRebuildManage(context.Context, *SystemRe
 }
 func (UnimplementedMgmtSvcServer) SystemSelfHealEval(context.Context, *SystemSelfHealEvalReq) (*DaosResp, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SystemSelfHealEval not implemented")
+}
+func (UnimplementedMgmtSvcServer) SystemReplace(context.Context, *SystemReplaceReq) (*SystemReplaceResp, error) {
+	return nil, status.Errorf(codes.Unimplemented, "method SystemReplace not implemented")
 }
 func (UnimplementedMgmtSvcServer) SystemRecover(context.Context, *SystemRecoverReq) (*SystemRecoverResp, error) {
 	return nil, status.Errorf(codes.Unimplemented, "method SystemRecover not implemented")
@@ -1535,6 +1549,24 @@ func _MgmtSvc_SystemSelfHealEval_Handler(srv interface{}, ctx context.Context, d
 	return interceptor(ctx, in, info, handler)
 }
 
+func _MgmtSvc_SystemReplace_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
+	in := new(SystemReplaceReq)
+	if err := dec(in); err != nil {
+		return nil, err
+	}
+	if interceptor == nil {
+		return srv.(MgmtSvcServer).SystemReplace(ctx, in)
+	}
+	info := &grpc.UnaryServerInfo{
+		Server:     srv,
+		FullMethod: "/mgmt.MgmtSvc/SystemReplace",
+	}
+	handler := func(ctx context.Context, req interface{}) (interface{}, error) {
+		return srv.(MgmtSvcServer).SystemReplace(ctx, req.(*SystemReplaceReq))
+	}
+	return interceptor(ctx, in, info, handler)
+}
+
 func _MgmtSvc_SystemRecover_Handler(srv interface{}, ctx context.Context, dec func(interface{}) error, interceptor grpc.UnaryServerInterceptor) (interface{}, error) {
 	in := new(SystemRecoverReq)
 	if err := dec(in); err != nil {
@@ -2032,6 +2064,10 @@ var _MgmtSvc_serviceDesc = grpc.ServiceDesc{
 		{
 			MethodName: "SystemSelfHealEval",
 			Handler:    _MgmtSvc_SystemSelfHealEval_Handler,
+		},
+		{
+			MethodName: "SystemReplace",
+			Handler:    _MgmtSvc_SystemReplace_Handler,
 		},
 		{
 			MethodName: "SystemRecover",
