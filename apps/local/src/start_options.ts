@@ -27,7 +27,12 @@ export function keepStartOptions(dir: string): Promise<void> {
 }
 
 export function startCommand(dir: string, more: readonly string[] = []): string {
-  return ['daos_local', 'start', ...['--dir', dir, ...optionsOf(dir), ...more].map((word) => shellWord(word))].join(' ');
+  return ['daos_local', 'start', ...['--dir', dir, ...optionsOf(dir), ...more].map(quoted)].join(' ');
+}
+
+function quoted(word: string): string {
+  const [option = ''] = /^--[\w-]+=/.exec(word) ?? [];
+  return option + shellWord(word.slice(option.length));
 }
 
 function optionsOf(dir: string): readonly string[] {

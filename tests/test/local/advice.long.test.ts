@@ -16,6 +16,7 @@ import { Programs } from '../../src/thrash/system/programs.js';
 
 const TIMEOUT_MS = 600_000;
 const ADVICE_MS_MAX = 400_000;
+const START_MS = 15_000;
 const POOLS = ['tank', 'annex'];
 const OBJECTS = 12;
 
@@ -149,7 +150,8 @@ class Host {
   private async run(words: string[], comment: string): Promise<void> {
     if (comment.includes('mounting a new disk there')) this.mountNew(words[3]!);
     else if (comment.includes('mounting')) throw new Error('the other disks are gone for good');
-    if (words[1] === 'start' && words[0] === 'daos_local') await this.service.start(words.slice(4));
+    // A start may wait for the next command.
+    if (words[1] === 'start' && words[0] === 'daos_local') await Promise.race([this.service.start(words.slice(4)), sleep(START_MS)]);
     else await this.programs.run(words[0] === 'dmg' ? words.toSpliced(1, 2) : words);
   }
 

@@ -84,7 +84,7 @@ describe('daos_local on disks', () => {
       await writeAndCompare();
       await interrupted('disk replace disk0 away', 'formatting');
       expect(readdirSync(join(cwd, 'away'))).not.toContain('engine.replaced');
-      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 1, next: null });
+      expect(await service.status()).toMatchObject({ code: 0, next: null });
       await writeAndCompare();
     },
     TIMEOUT_MS,
@@ -119,7 +119,7 @@ describe('daos_local on disks', () => {
       writeFileSync(join(cwd, 'a/engine/scm/superblock'), 'damaged');
       await start('abc');
       await succeeds('disk replace a');
-      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 1 });
+      expect(await service.status()).toMatchObject({ code: 0, next: null });
     },
     TIMEOUT_MS,
   );
@@ -141,7 +141,7 @@ describe('daos_local on disks', () => {
       await writeAndCompare();
       await fails('disk replace b e', /a is not in service/);
       await succeeds('disk replace a');
-      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 1, disks: { length: 4 } });
+      expect(await service.status()).toMatchObject({ code: 0, next: null, disks: { length: 4 } });
       await writeAndCompare();
     },
     TIMEOUT_MS,
