@@ -4,6 +4,7 @@ import {
   ControlClient,
   FAULT_ROLLED_BACK,
   deviceReplace,
+  engineFailures,
   isFault,
   isUninitialized,
   loadControlConfig,
@@ -20,11 +21,11 @@ import { errorMessage } from '@daos/gurt';
 import { bucketFormat } from '@daos/s3/internal';
 
 import { ownAccount } from './account/account.js';
-import type { EngineWatch } from './engine_watch.js';
 import { RollbackWait } from './rollback_wait.js';
 import { POOL_SHARE } from './sizes.js';
 
 const POLL_MS = 50;
+const CHECK_ENGINES_MS = 500;
 const CALL_TIMEOUT_MS = 5_000;
 /** An agent has its socket before it listens there, and may lose the processor in between. */
 const AGENT_LISTENS_WITHIN_MS = 30_000;
@@ -33,6 +34,8 @@ const POOL_ACL = ['A::OWNER@:rw', 'A:G:GROUP@:rc'];
 
 /** What a new system needs of its administrator and first user: format, pool, container. */
 export class Administrator implements Disposable {
+  private checkDueMs = performance.now() + CHECK_ENGINES_MS;
+
   private constructor(
     private readonly client: ControlClient,
     private readonly controller: AbortController,
@@ -48,18 +51,18 @@ export class Administrator implements Disposable {
   }
 
   /** True when the servers wait for a format; returns as soon as every one of them has answered either way. Throws as `waitJoined`. */
-  async needsFormat(deadline: number, engines: EngineWatch): Promise<boolean> {
+  async needsFormat(deadline: number): Promise<boolean> {
     const { config } = this.client;
     const answers = await Promise.all(
       config.hostlist.map(async (host) => {
         using one = new ControlClient({ ...config, hostlist: [host] }, { signal: this.controller.signal });
-        return this.waitsForFormat(one, deadline, engines);
+        return this.waitsForFormat(one, deadline);
       }),
     );
     return answers.some(Boolean);
   }
 
-  private async waitsForFormat(server: ControlClient, deadline: number, engines: EngineWatch): Promise<boolean> {
+  private async waitsForFormat(server: ControlClient, deadline: number): Promise<boolean> {
     for (;;) {
       try {
         await systemQuery(server, { failOnUnavailable: true }, { timeoutMs: CALL_TIMEOUT_MS });
@@ -70,7 +73,7 @@ export class Administrator implements Disposable {
         if (Date.now() > deadline) throw error;
       }
       this.controller.signal.throwIfAborted();
-      engines.check();
+      await this.checkEngines();
       await sleep(POLL_MS);
     }
   }
@@ -80,7 +83,7 @@ export class Administrator implements Disposable {
   }
 
   /** Waits until so many ranks have joined. Throws when one of the engines has failed for good. */
-  async waitJoined(count: number, deadline: number, engines: EngineWatch): Promise<void> {
+  async waitJoined(count: number, deadline: number): Promise<void> {
     for (;;) {
       let states: string;
       try {
@@ -93,10 +96,17 @@ export class Administrator implements Disposable {
         states = errorMessage(error);
       }
       this.controller.signal.throwIfAborted();
-      engines.check();
+      await this.checkEngines();
       if (Date.now() > deadline) throw new Error(`the engines did not join in time: ${states}`);
       await sleep(POLL_MS);
     }
+  }
+
+  private async checkEngines(): Promise<void> {
+    if (performance.now() < this.checkDueMs) return;
+    this.checkDueMs = performance.now() + CHECK_ENGINES_MS;
+    const [failure] = await engineFailures(this.client, { timeoutMs: CALL_TIMEOUT_MS });
+    if (failure !== undefined) throw new Error(`an engine did not start: ${failure}`);
   }
 
   /**

@@ -16,7 +16,6 @@ import type { DiskOptions } from './disks/assembly.js';
 import { parseChangeRequest, refusal } from './disks/change_request.js';
 import type { ServerHost } from './disks/disk_servers.js';
 import { DiskSystem } from './disks/disk_system.js';
-import { EngineWatch } from './engine_watch.js';
 import { SystemFolder, checkFolderOptions, type FolderOptions, type ServerPlan } from './folder.js';
 import { FolderLock, type LockHandler } from './folder_lock.js';
 import { checkListen } from './network.js';
@@ -302,16 +301,15 @@ export class LocalSystem {
   private async startServers(engineCount: number, mayFormat: boolean): Promise<void> {
     const admin = this.requireAdmin();
     this.options.onStep?.(this.serverCount === 1 ? 'starting daos_server' : `starting ${this.serverCount} daos_server processes`);
-    const engines = new EngineWatch(Array.from({ length: this.serverCount }, (_, index) => this.folder.serverLog(index)));
     for (let index = 0; index < this.serverCount; index++) this.startServer(index);
     const deadline = (): number => Date.now() + READY_TIMEOUT_MS + engineCount * READY_TIMEOUT_PER_ENGINE_MS;
-    if ((await this.whileRunning(this.servers, admin.needsFormat(deadline(), engines))) && mayFormat) {
+    if ((await this.whileRunning(this.servers, admin.needsFormat(deadline()))) && mayFormat) {
       this.options.onStep?.('formatting storage');
       await this.whileRunning(this.servers, admin.format());
     }
     this.options.onStep?.(`waiting for ${engineCount} engine(s) to join`);
     const rollback = admin.rollbackWait(this.options.onStep);
-    const joined = rollback.retrying(() => admin.waitJoined(engineCount, deadline(), engines));
+    const joined = rollback.retrying(() => admin.waitJoined(engineCount, deadline()));
     await this.whileRunning(this.servers, joined);
     await this.whileRunning(this.servers, this.awaitRollback(rollback));
   }

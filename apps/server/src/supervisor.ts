@@ -86,6 +86,7 @@ export class Supervisor {
     log.error(`instance ${instance.index} exited with status: ${exit.reason}`);
     if (exit.reason.includes(RETIRED_REFUSAL)) return;
     if (exit.rank === undefined) {
+      instance.failure = exit.reason;
       log.error(`engine ${instance.index} did not start; it is not restarted by itself: fix the cause, then restart daos_server`);
       return;
     }
@@ -97,10 +98,10 @@ export class Supervisor {
     }
     const text = `DAOS engine ${instance.index} exited unexpectedly: ${exit.reason}`;
     events.publish(rasEvent(RasId.ENGINE_DIED, RasType.STATE_CHANGE, RasSeverity.ERROR, text, fields));
-    if (autoRestart) this.considerRestart(instance, exit.rank, exit.wasReady || exit.willVerify === true);
+    if (autoRestart) this.considerRestart(instance, exit.rank, exit.wasReady || exit.willVerify === true, exit.reason);
   }
 
-  private considerRestart(instance: EngineInstance, rank: number, wasReady: boolean): void {
+  private considerRestart(instance: EngineInstance, rank: number, wasReady: boolean, reason: string): void {
     const { log } = this.options;
     const decision = wasReady ? this.restarts.decide(rank, Date.now()) : this.restarts.decideFailed(rank);
     const event = `engine ${instance.index} (rank ${rank}) ${wasReady ? 'exited again' : 'did not start'}`;
@@ -119,6 +120,7 @@ export class Supervisor {
         );
         break;
       case 'never':
+        instance.failure = reason;
         log.error(`${event}; it is not restarted by itself: fix the cause, then run: ${command}`);
     }
   }

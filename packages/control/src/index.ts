@@ -82,7 +82,7 @@ export {
   type RebuildOperation,
 } from './api/system_pools.js';
 export { SELF_HEAL_FLAGS, SYSTEM_PROPERTIES, checkSystemProperty, systemProperty, type SystemProperty } from './system_property.js';
-export { storageFormat, storageScan, type StorageFormatOptions, type StorageScanOptions } from './api/storage.js';
+export { engineFailures, storageFormat, storageScan, type StorageFormatOptions, type StorageScanOptions } from './api/storage.js';
 export {
   poolCreate,
   poolDestroy,

@@ -45,6 +45,7 @@ const STATES: Record<string, (disk: string) => void> = {
   empty: (disk) => exchange(disk),
   outdated: (disk) => exchange(disk, `${disk}.old`),
   'without a label': (disk) => overwrite(join(disk, 'daos_disk.json')),
+  'with a damaged superblock': (disk) => damage(disk, /scm\/superblock$/, overwrite),
   'without its data files': (disk) => damage(disk, /vos-0\.data$/, rmSync),
   'with damaged services': (disk) => damage(disk, /\/rdb-pool(-log\.\d)?$|\/control_raft\/.*(?<!lock)$/, overwrite),
   ...(HAS_LOOP_DEVICES && { 'read-only': (disk: string) => void runTool('mount', '--bind', '-o', 'ro', disk, disk) }),

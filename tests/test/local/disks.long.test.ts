@@ -91,6 +91,29 @@ describe('daos_local on disks', () => {
   );
 
   it(
+    'readmits a disk that returns after a resume, with its data without redundancy',
+    async () => {
+      await start('ab', '--size=200MB');
+      const env = { DAOS_AGENT_DRPC_DIR: join(service.dir, 'run') };
+      const daos = async (line: string) => (await runCommand('daos', 'daos', line.split(' '), { cwd, env })).code;
+      const data = randomBytes(4_000_000);
+      writeFileSync(join(cwd, 'file'), data);
+      await daos('container create tank plain --type=POSIX --properties=rd_fac:0');
+      expect(await daos('filesystem copy --src file --dst daos://tank/plain/file')).toBe(0);
+      await service.stop();
+      renameSync(join(cwd, 'b'), join(cwd, 'away'));
+      await start('a', '--degraded');
+      expect((await service.status()).next).toMatch(/disk replace \S+\/b .* only if the old disk is lost for good/);
+
+      renameSync(join(cwd, 'away'), join(cwd, 'b'));
+      await until(async () => output().includes('outdated') || (await service.status()).code === 0, 2000);
+      expect(await daos('filesystem copy --src daos://tank/plain/file --dst back')).toBe(0);
+      expect(readFileSync(join(cwd, 'back')).equals(data)).toBe(true);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'makes running clients wait, and not fail, while two disks resume from one',
     async () => {
       await start('ab');

@@ -1,18 +1,18 @@
 import { isDeepStrictEqual } from 'node:util';
 
-import { errorMessage } from '@daos/gurt';
+import { engineFailures } from '@daos/control';
 
 import type { ClientHost } from '../clients/client_host.js';
-import { EngineWatch } from '../engine_watch.js';
 import type { ServerPlan } from '../folder.js';
 import type { ManagedProcess } from '../process.js';
 import type { DiskSet } from './disk_set.js';
 import { hasDiverged } from './membership.js';
 import { probe, problemOf, within, writeProblem, type Probe } from './probe.js';
-import { Ranks } from './ranks.js';
+import { QUERY, Ranks } from './ranks.js';
 import { readRecord } from './record.js';
 
 const WRITE_TEST_MS = 10_000;
+const ENGINE_TEST_MS = 5_000;
 /** For a disk that is out of service: it may hang, and must not hold up the supervision of the others. */
 const PATIENCE_MS = 2_000;
 const RETRY_MS_FIRST = 2_000;
@@ -31,9 +31,9 @@ export interface ServerHost extends Pick<ClientHost, 'folder'> {
 
 interface Run {
   readonly process: ManagedProcess;
-  engine: EngineWatch;
   readonly startedMs: number;
   writeTestDueMs: number;
+  engineTestDueMs: number;
   /** Of the storage that it has open. */
   identity?: string | undefined;
 }
@@ -42,6 +42,8 @@ interface Run {
 export class DiskServers {
   /** The servers may refuse engines meanwhile. */
   isRecovering = false;
+  /** The ranks whose storage the servers could read at their last report. */
+  presentRanks: readonly number[] | undefined;
   private readonly runs = new Map<number, Run>();
   private readonly retries = new Map<number, { readonly atMs: number; readonly pauseMs: number }>();
   /** Disks that the servers have not readmitted. They are tried again at the next start. */
@@ -94,8 +96,8 @@ export class DiskServers {
 
   start(slot: number): void {
     this.signal.throwIfAborted();
-    const engine = new EngineWatch([this.host.folder.serverLog(slot)]);
-    this.runs.set(slot, { engine, startedMs: Date.now(), writeTestDueMs: 0, process: this.host.start(slot) });
+    const engineTestDueMs = performance.now() + ENGINE_TEST_MS;
+    this.runs.set(slot, { startedMs: Date.now(), writeTestDueMs: 0, engineTestDueMs, process: this.host.start(slot) });
   }
 
   async stop(slots: readonly number[]): Promise<void> {
@@ -128,11 +130,6 @@ export class DiskServers {
     );
   }
 
-  /** Forgets that engines were refused, once a recovery has admitted them. */
-  watchEnginesAgain(): void {
-    for (const [slot, run] of this.runs) run.engine = new EngineWatch([this.host.folder.serverLog(slot)]);
-  }
-
   /** One round of supervision. */
   async tend(): Promise<void> {
     const { set, host } = this;
@@ -159,15 +156,22 @@ export class DiskServers {
     run.identity ??= found.storage?.identity;
     if (found.storage && run.identity !== found.storage.identity) return 'it was exchanged while in use';
     this.seenMs.set(slot, Date.now());
-    try {
-      // The system refuses the engine of a disk that it has given up, until it readmits that.
-      if (set.member(slot).state !== 'lost' && !this.isRecovering) run.engine.check();
-    } catch (error) {
-      return errorMessage(error).replaceAll('\n', ' ');
-    }
+    const failure = await this.engineFailure(slot, run);
+    if (failure !== undefined) return `its engine does not start: ${failure}`;
     if (performance.now() < run.writeTestDueMs) return undefined;
     run.writeTestDueMs = performance.now() + WRITE_TEST_MS;
     return writeProblem(found.path);
+  }
+
+  private async engineFailure(slot: number, run: Run): Promise<string | undefined> {
+    const { state, rank = -1 } = this.set.member(slot);
+    // The system refuses the engine of a disk that it has given up, until it readmits that.
+    const mayBeRefused = (state === 'lost' || this.isRecovering) && this.presentRanks?.includes(rank) !== false;
+    if (mayBeRefused || performance.now() < run.engineTestDueMs) return undefined;
+    run.engineTestDueMs = performance.now() + ENGINE_TEST_MS;
+    using ranks = await this.connect();
+    const [failure] = await engineFailures(ranks.client, { hosts: this.addressesOf([slot]), ...QUERY });
+    return failure?.replaceAll('\n', ' ');
   }
 
   /** An orderly stop would write to the bare mount point. */

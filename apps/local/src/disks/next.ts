@@ -12,12 +12,14 @@ export interface Situation {
   /** `daos_local start` is running. */
   readonly isStarted: boolean;
   readonly isServing: boolean;
+  /** A container may have data only on a disk that is out. */
+  readonly lacksData: boolean;
   /** What followed from the servers' last report on these disks. */
   readonly verdict: string | undefined;
 }
 
 /** Null leaves it to the advice of the pools. */
-export function nextCommand({ record, disks, isStarted, isServing, verdict }: Situation): string | null {
+export function nextCommand({ record, disks, isStarted, isServing, lacksData, verdict }: Situation): string | null {
   const { dir, membership, places } = record;
   const staying = disks.filter(({ successor }) => successor === undefined);
   const broken = staying.filter(({ problem }) => problem !== undefined);
@@ -39,5 +41,9 @@ export function nextCommand({ record, disks, isStarted, isServing, verdict }: Si
   const disk = staying.find(isChanging('replaces')) ?? broken[0] ?? staying.find(isChanging('isAdded'));
   if (!disk) return null;
   const isReady = disk.problem === undefined || disk.isReusable;
-  return replaceCommand(dir, disk.path) + (isReady || !places[disk.slot] ? '' : '  # after mounting a new disk there');
+  const remarks = [
+    ...(isReady || !places[disk.slot] ? [] : ['after mounting a new disk there']),
+    ...(lacksData && disk.problem !== undefined ? ['only if the old disk is lost for good: this gives up data that no other has'] : []),
+  ];
+  return replaceCommand(dir, disk.path) + (remarks.length > 0 ? `  # ${remarks.join(', and ')}` : '');
 }

@@ -13,6 +13,7 @@ import { POOL_LABEL } from '../storage/defaults.js';
 import { pathsOf } from './assembly.js';
 import type { DiskServers } from './disk_servers.js';
 import type { DiskSet } from './disk_set.js';
+import type { Member } from './label.js';
 import { resumedWithout } from './membership.js';
 import { RESUME_NAME } from './probe.js';
 import { QUERY, Ranks } from './ranks.js';
@@ -92,6 +93,7 @@ export class Quorum {
     if (servers.formatted.some((slot) => !servers.running.includes(slot))) return 'unknown';
     using ranks = await Ranks.connect(servers.host.folder.controlConfig, servers.signal, servers.addressesOf(servers.running));
     const report = await systemRecover(ranks.client, { dryRun: true }, REPORT).catch(() => undefined);
+    if (report?.obstacle === '') servers.presentRanks = report.presentRanks;
     if (!report || report.lostRanks.some((rank) => servers.running.some((slot) => set.member(slot).rank === rank))) return 'unknown';
     const isHarmless = report.lostRanks.length === 0 && report.losses.length === 0;
     const mayResume = report.obstacle === '' && (isHarmless || (resumes && (acceptsLoss || !report.needsForce)));
@@ -99,7 +101,9 @@ export class Quorum {
       await this.recover(ranks, report);
       return 'unknown';
     }
-    for (const slot of servers.running.filter((each) => set.member(each).state === 'lost')) await this.keepOrRefuse(ranks, slot);
+    // The report says nothing about a server that does not listen yet.
+    const isJudged = ({ state, rank = -1 }: Member): boolean => state === 'lost' && report.hasQuorum && report.presentRanks.includes(rank);
+    for (const slot of servers.running.filter((each) => isJudged(set.member(each)))) await this.keepOrRefuse(ranks, slot);
     if (report.hasQuorum) {
       await this.completeInterrupted(ranks);
       set.verdict = undefined;
@@ -163,7 +167,6 @@ export class Quorum {
     await systemRecover(ranks.client, { force: needsForce }, RECOVERY).catch((cause: unknown) => {
       throw new Error(inDiskTerms(`cannot restore the services: ${errorMessage(cause)}. Try again, or with other disks`, set), { cause });
     });
-    servers.watchEnginesAgain();
     await set.commit(
       isResume
         ? resumedWithout(

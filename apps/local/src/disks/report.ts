@@ -93,6 +93,7 @@ export async function diskReport(
   const shared = deviceWarnings(record, (slot) => all.some((disk) => disk.slot === slot && disk.problem === undefined));
   const out = all.filter(({ problem }) => problem !== undefined).map(({ slot }) => slot);
   const verdict = record.verdict?.out.join() === out.join() ? record.verdict : undefined;
+  const lacksData = pools.some(({ health }) => health?.containers.some(({ failures }) => failures < 0));
   const notes = [
     ...(verdict ? [verdict.text] : []),
     ...(change?.state === 'blocked' ? [change.detail] : []),
@@ -101,7 +102,7 @@ export async function diskReport(
   return {
     disks: disks.map(({ slot: _slot, isReusable: _isReusable, ...status }) => status),
     failures_tolerated: shared.length > 0 ? 0 : toleranceOf(record, all, running?.pools),
-    next: nextCommand({ record, disks, isStarted, isServing: running !== undefined, verdict: verdict?.next }),
+    next: nextCommand({ record, disks, isStarted, isServing: running !== undefined, lacksData, verdict: verdict?.next }),
     ...(notes.length > 0 && { notes: notes.map((text) => inDiskTerms(text, record)) }),
   };
 }

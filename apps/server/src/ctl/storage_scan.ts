@@ -16,7 +16,7 @@ export async function storageScan(context: ServerContext, request: StorageScanRe
   const namespaces: ScmNamespace[] = [];
   const ctrlrs: NvmeController[] = [];
   if (request.nvme?.Meta) await Promise.all(context.harness.instances.map(untilDevicesAreKnown));
-  for (const instance of context.harness.instances) {
+  for (const instance of request.scm || request.nvme ? context.harness.instances : []) {
     const isFormatted = instance.storage.formatNeed() === 'none';
     if (request.scm && isFormatted) namespaces.push(await scmNamespace(context, instance, request.scm.usage));
     if (request.nvme && instance.config.data) {
@@ -28,6 +28,7 @@ export async function storageScan(context: ServerContext, request: StorageScanRe
     scm: request.scm && { modules: [], namespaces, state },
     nvme: request.nvme && { ctrlrs, state },
     sysMemInfo: memoryInfo(),
+    engineFailures: context.harness.instances.flatMap(({ failure }) => failure ?? []),
   });
 }
 

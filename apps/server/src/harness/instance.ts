@@ -74,6 +74,8 @@ export interface InstanceOptions extends EngineCommandOptions {
 
 /** One engine of this host: its storage, its process, its place in the system. */
 export class EngineInstance {
+  /** Why it has ended, if it stays so until an administrator starts it. */
+  failure: string | undefined;
   readonly storage: EngineStorage;
   private currentState: InstanceState = 'Stopped';
   private superblock: Superblock | undefined;
@@ -149,6 +151,7 @@ export class EngineInstance {
       return;
     }
     this.checkMode = checkMode;
+    this.failure = undefined;
     this.stopping = new AbortController();
     this.running = this.run().finally(() => {
       this.running = undefined;

@@ -33,6 +33,15 @@ export async function storageScan(client: ControlClient, scan: StorageScanOption
   return client.callHosts(STORAGE_SCAN, message, scan.hosts, scan);
 }
 
+/** Why engines of the hosts that respond have ended for good. It needs neither a quorum nor a rank, and touches no storage. */
+export async function engineFailures(
+  client: ControlClient,
+  options: Pick<StorageScanOptions, 'hosts' | 'timeoutMs'> = {},
+): Promise<string[]> {
+  const { answers } = await client.callHosts(STORAGE_SCAN, StorageScanReq.fromPartial({}), options.hosts, options);
+  return answers.flatMap(({ response }) => response.engineFailures);
+}
+
 export interface StorageFormatOptions extends ControlOptions {
   readonly hosts?: readonly string[] | undefined;
   /** Formats again what is formatted. Destroys data. */

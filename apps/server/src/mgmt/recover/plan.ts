@@ -90,6 +90,7 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
     hasQuorum: !lacksQuorum && before.run === undefined,
     isDatabaseStalled: !hasDatabase || before.run !== undefined,
     stalledPools: stalled.map(({ record }) => record.label || record.uuid),
+    presentRanks: ranksOf(here),
     lostRanks: [...run.lost],
     returningRanks: returning,
     problems: [...databaseProblems(facts.survivors), ...poolProblems],

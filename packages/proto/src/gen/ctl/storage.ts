@@ -41,7 +41,11 @@ export interface SysMemInfo {
 export interface StorageScanResp {
   nvme: ScanNvmeResp | undefined;
   scm: ScanScmResp | undefined;
-  sysMemInfo: SysMemInfo | undefined;
+  sysMemInfo:
+    | SysMemInfo
+    | undefined;
+  /** Not in DAOS: why engines have ended that the server does not start again by itself. */
+  engineFailures: string[];
 }
 
 export interface StorageFormatReq {
@@ -499,7 +503,7 @@ export const SysMemInfo: MessageFns<SysMemInfo> = {
 };
 
 function createBaseStorageScanResp(): StorageScanResp {
-  return { nvme: undefined, scm: undefined, sysMemInfo: undefined };
+  return { nvme: undefined, scm: undefined, sysMemInfo: undefined, engineFailures: [] };
 }
 
 export const StorageScanResp: MessageFns<StorageScanResp> = {
@@ -512,6 +516,9 @@ export const StorageScanResp: MessageFns<StorageScanResp> = {
     }
     if (message.sysMemInfo !== undefined) {
       SysMemInfo.encode(message.sysMemInfo, writer.uint32(26).fork()).join();
+    }
+    for (const v of message.engineFailures) {
+      writer.uint32(802).string(v!);
     }
     return writer;
   },
@@ -553,6 +560,14 @@ export const StorageScanResp: MessageFns<StorageScanResp> = {
             message.sysMemInfo = SysMemInfo.decode(reader, reader.uint32());
             continue;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.engineFailures.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -577,6 +592,7 @@ export const StorageScanResp: MessageFns<StorageScanResp> = {
     message.sysMemInfo = (object.sysMemInfo !== undefined && object.sysMemInfo !== null)
       ? SysMemInfo.fromPartial(object.sysMemInfo)
       : undefined;
+    message.engineFailures = object.engineFailures?.map((e) => e) || [];
     return message;
   },
 };

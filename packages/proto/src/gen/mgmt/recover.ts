@@ -35,6 +35,8 @@ export interface SystemRecoverResp {
   isDatabaseStalled: boolean;
   /** Labels, or else UUIDs, of the pools whose service lacks its quorum. */
   stalledPools: string[];
+  /** Ranks whose storage the survivors have. */
+  presentRanks: number[];
 }
 
 /** A surviving server whose copy of the system database or of a pool service is unreadable. */
@@ -169,6 +171,7 @@ function createBaseSystemRecoverResp(): SystemRecoverResp {
     obstacle: "",
     isDatabaseStalled: false,
     stalledPools: [],
+    presentRanks: [],
   };
 }
 
@@ -208,6 +211,13 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     }
     for (const v of message.stalledPools) {
       writer.uint32(74).string(v!);
+    }
+    if (message.presentRanks.length !== 0) {
+      writer.uint32(82).fork();
+      for (const v of message.presentRanks) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -317,6 +327,24 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
             message.stalledPools.push(reader.string());
             continue;
           }
+          case 10: {
+            if (tag === 80) {
+              message.presentRanks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 82) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.presentRanks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -343,6 +371,7 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     message.obstacle = object.obstacle ?? "";
     message.isDatabaseStalled = object.isDatabaseStalled ?? false;
     message.stalledPools = object.stalledPools?.map((e) => e) || [];
+    message.presentRanks = object.presentRanks?.map((e) => e) || [];
     return message;
   },
 };
