@@ -8,6 +8,7 @@ import { SystemRetireReq } from '@daos/proto/mgmt/retire';
 
 import type { ServerContext } from '../../context.js';
 import type { CallContext } from '../../grpc/chain.js';
+import { voterCountOf } from '../../replica/voter_plan.js';
 import { isCheckerEnabled } from '../../system/check_state.js';
 import { isAvailable } from '../../system/member.js';
 import type { PoolRecord } from '../../system/pool_record.js';
@@ -142,14 +143,13 @@ export class Replacer {
   private areVotersMoving(vacated: readonly string[]): boolean {
     const { ms, config } = this.context;
     if (!config.voterTarget) return false;
-    const { count, mirrors } = config.voterTarget;
     const servers = new Set(
       ms
         .requireLeader()
         .state.members.filter(isAvailable)
         .map(({ address }) => address),
     ).size;
-    const wanted = Math.min(count, servers % 2 === 1 || (mirrors && servers === 2) ? servers : servers - 1);
+    const wanted = voterCountOf(config.voterTarget, servers);
     return ms.voterAddresses.length < wanted || ms.voterAddresses.some((address) => vacated.includes(address));
   }
 
