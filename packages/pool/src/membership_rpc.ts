@@ -65,6 +65,20 @@ export const POOL_EXTEND = defineServiceRpc({
   request: { ranks: f.array(f.u32), targetsPerRank: f.u32, faultDomains: f.array(f.u32) },
   reply: change,
 });
+/** As `POOL_EXTEND`, with all members of each domain, by which the pool finds the domain in its map. Since 0.8.0. */
+export const POOL_EXTEND_DOMAINS = defineServiceRpc({
+  ...pool,
+  name: 'POOL_EXTEND_DOMAINS',
+  index: 133,
+  callers: 'servers',
+  request: {
+    ranks: f.array(f.u32),
+    targetsPerRank: f.u32,
+    faultDomains: f.array(f.u32),
+    domainRanks: f.array(f.struct({ id: f.u32, ranks: f.array(f.u32) })),
+  },
+  reply: change,
+});
 export const POOL_REINT = defineServiceRpc({
   ...pool,
   name: 'POOL_REINT',

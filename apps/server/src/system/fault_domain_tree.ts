@@ -37,6 +37,15 @@ export function encodeFaultDomains(members: readonly Member[], ranks: readonly n
   return encoded;
 }
 
+/** All members of each domain that holds one of `ranks`, by the ids of `encodeFaultDomains`. Those ids shift when a rank is retired. */
+export function domainRanksOf(members: readonly Member[], ranks: readonly number[]): { id: number; ranks: number[] }[] {
+  const wanted = new Set(ranks);
+  const ranksIn = (node: DomainNode): number[] => [...node.ranks, ...[...node.children.values()].flatMap(ranksIn)];
+  const below = (node: DomainNode): DomainNode[] =>
+    [...node.children.values()].filter((child) => holdsAny(child, wanted)).flatMap((child) => [child, ...below(child)]);
+  return below(buildTree(members).root).map((node) => ({ id: node.id, ranks: ranksIn(node) }));
+}
+
 /** Number of domains of the level above the ranks that hold any of them. */
 export function countFaultDomains(members: readonly Member[], ranks: readonly number[]): number {
   const wanted = new Set(ranks);

@@ -2,6 +2,7 @@ import { DaosError } from '../error.js';
 import { ComponentStatus, ComponentType, componentStatusName, type PoolComponent } from './pool_component.js';
 import { PoolMap } from './pool_map.js';
 import { domainTreeParse, rankLeaves, type DomainTree, type PoolMapBuildParams } from './pool_map_build.js';
+import { locateDomains, type DomainRanks } from './pool_map_locate.js';
 import { isSurplus } from './target_status.js';
 
 export interface MapExtension {
@@ -25,11 +26,12 @@ const { NEW, UP, UPIN, DOWN } = ComponentStatus;
  * `faultDomains` holds the complete path to each rank; absent: they join the pool's only node. Ranks that the map has
  * are left alone. When it has all of them and some are NEW, a former extension did not get further: the map stays as
  * it is and those targets are returned.
+ * With `domainRanks`, a domain is recognized by its ranks instead of its id.
  * Throws DER_ALREADY when all ranks are in and none is NEW, DER_NO_PERM when the version does not grow, DER_INVAL when
  * the tree does not fit the map or attaches to a domain that is neither UPIN, UP nor DOWN, DER_TRUNC as
  * `poolMapBuild`.
  */
-export function poolMapExtend(map: PoolMap, params: PoolMapBuildParams): MapExtension {
+export function poolMapExtend(map: PoolMap, params: PoolMapBuildParams & { readonly domainRanks?: readonly DomainRanks[] }): MapExtension {
   const { ranks, version = map.version + 1 } = params;
   if (version <= map.version) {
     throw new DaosError('NO_PERM', `pool map version ${map.version} cannot become ${version}: the version must increase`);
@@ -40,7 +42,7 @@ export function poolMapExtend(map: PoolMap, params: PoolMapBuildParams): MapExte
     throw new DaosError('INVAL', `rank ${surplus} has taken part in a replacement: format it again, and add the new rank`);
   const leaf = rankLeaves(ranks, params.targetsPerRank);
   const tree = params.faultDomains
-    ? domainTreeParse(params.faultDomains, ranks.length, leaf)
+    ? locateDomains(map, domainTreeParse(params.faultDomains, ranks.length, leaf), params.domainRanks ?? [])
     : [{ ...onlyNode(map), children: ranks.map(leaf) }];
   if (ranks.every((rank) => map.rankDomain(rank))) return unfinished(map, ranks);
   checkAttachable(map, tree);

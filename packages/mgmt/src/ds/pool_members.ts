@@ -13,6 +13,8 @@ export interface MgmtPoolExtendParams {
   readonly tierBytes: readonly bigint[];
   /** Complete path to each new rank, as in a pool's creation; empty: they join the pool's only node. */
   readonly faultDomains: readonly number[];
+  /** All members of each of those domains. */
+  readonly domainRanks?: readonly { readonly id: number; readonly ranks: readonly number[] }[];
 }
 
 /**
@@ -23,7 +25,7 @@ export interface MgmtPoolExtendParams {
 export async function mgmtPoolExtend(
   xs: Xstream,
   pool: PoolSvcTarget,
-  { ranks, tierBytes, faultDomains }: MgmtPoolExtendParams,
+  { ranks, tierBytes, faultDomains, domainRanks }: MgmtPoolExtendParams,
 ): Promise<void> {
   const sorted = [...new Set(ranks)].sort((a, b) => a - b);
   requireInGroup(xs, sorted);
@@ -31,7 +33,7 @@ export async function mgmtPoolExtend(
   await dsPoolSvcExtend(xs, pool, {
     ranks: sorted,
     targetsPerRank: xs.engine.targetCount,
-    ...(faultDomains.length > 0 ? { faultDomains } : {}),
+    ...(faultDomains.length > 0 ? { faultDomains, domainRanks } : {}),
   });
 }
 

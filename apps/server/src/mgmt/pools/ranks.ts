@@ -13,7 +13,7 @@ import {
 import type { ServerContext } from '../../context.js';
 import { faultInvalidRanks } from '../../faults.js';
 import type { UnaryHandler } from '../../grpc/chain.js';
-import { encodeFaultDomains } from '../../system/fault_domain_tree.js';
+import { domainRanksOf, encodeFaultDomains } from '../../system/fault_domain_tree.js';
 import { isAvailable, type Member } from '../../system/member.js';
 import { confirmReplacements } from '../../system/replacement.js';
 import { isRetired } from '../../system/retired_ranks.js';
@@ -61,6 +61,7 @@ function extendPool(context: ServerContext, locks: PoolLocks): UnaryHandler<Pool
     complete: ({ ranks }, pool, db) => ({
       tierBytes: pool.tierBytes.map(BigInt),
       faultDomains: encodeFaultDomains(db.state.members, ranks),
+      domainRanks: domainRanksOf(db.state.members, ranks),
     }),
   });
   return async (request, call) => {

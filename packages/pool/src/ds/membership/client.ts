@@ -10,6 +10,7 @@ import {
   POOL_EXCLUDE,
   POOL_EXCLUDE_OUT,
   POOL_EXTEND,
+  POOL_EXTEND_DOMAINS,
   POOL_QUERY_HEALTH,
   POOL_RANKS_GET,
   POOL_REBUILD_FAILURE,
@@ -96,15 +97,18 @@ export interface PoolExtendParams {
   readonly targetsPerRank: number;
   /** As of PoolSvcCreateParams, with the complete path to each new rank; absent: they join the pool's only node. */
   readonly faultDomains?: readonly number[] | undefined;
+  /** All members of each of those domains. */
+  readonly domainRanks?: readonly { readonly id: number; readonly ranks: readonly number[] }[] | undefined;
 }
 
 /** Adds ranks, on which the pool's storage is already. DER_ALREADY when all are members. */
 export function dsPoolSvcExtend(
   xs: Xstream,
   pool: PoolSvcTarget,
-  { ranks, targetsPerRank, faultDomains = [] }: PoolExtendParams,
+  { ranks, targetsPerRank, faultDomains = [], domainRanks = [] }: PoolExtendParams,
 ): Promise<PoolMapChange> {
-  return svcCall(xs, pool, POOL_EXTEND, { ranks, targetsPerRank, faultDomains });
+  const request = { ranks, targetsPerRank, faultDomains };
+  return orEarlier(svcCall(xs, pool, POOL_EXTEND_DOMAINS, { ...request, domainRanks }), () => svcCall(xs, pool, POOL_EXTEND, request));
 }
 
 /**

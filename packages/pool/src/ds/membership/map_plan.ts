@@ -31,6 +31,8 @@ export interface Extension {
   readonly targetsPerRank: number;
   /** Complete path to every new rank, as the control plane sends it; empty: they join the pool's only node. */
   readonly faultDomains: readonly number[];
+  /** See `poolMapExtend`. */
+  readonly domainRanks?: readonly { readonly id: number; readonly ranks: readonly number[] }[];
 }
 
 export interface MapRules {
@@ -96,8 +98,8 @@ export function planExtension(
   rules: MapRules,
   isWorking: (target: PoolTarget) => boolean = () => true,
 ): MapPlan {
-  const { ranks, targetsPerRank, faultDomains } = extension;
-  const tree = faultDomains.length > 0 ? { faultDomains } : {};
+  const { ranks, targetsPerRank, faultDomains, domainRanks = [] } = extension;
+  const tree = faultDomains.length > 0 ? { faultDomains, domainRanks } : {};
   const grown = poolMapExtend(map, { ranks, targetsPerRank, ...tree });
   const added = new Set(grown.newTargets);
   const ids = grown.map.targets.flatMap((target) => (added.has(target.id) && isWorking(target) ? target.id : []));

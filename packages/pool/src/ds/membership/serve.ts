@@ -7,6 +7,7 @@ import {
   POOL_EXCLUDE,
   POOL_EXCLUDE_OUT,
   POOL_EXTEND,
+  POOL_EXTEND_DOMAINS,
   POOL_RANKS_GET,
   POOL_REINT,
   POOL_REPLACE,
@@ -35,6 +36,12 @@ export function serveMembership(system: PoolSystem): void {
   serveTargetsChange(system, POOL_ADD_IN, MapOp.ADD_IN);
   serveTargetsChange(system, POOL_EXCLUDE_OUT, MapOp.EXCLUDE_OUT);
   servePoolRpc(system, POOL_EXTEND, async ({ service, request, body }) => ({ body: await poolExtend(service, request, body) }), SERVER);
+  servePoolRpc(
+    system,
+    POOL_EXTEND_DOMAINS,
+    async ({ service, request, body }) => ({ body: await poolExtend(service, request, body) }),
+    SERVER,
+  );
   servePoolRpc(
     system,
     POOL_EVAL_SELF_HEAL,

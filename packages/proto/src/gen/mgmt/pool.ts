@@ -116,6 +116,13 @@ export interface PoolExtendReq {
   tierBytes: bigint[];
   faultDomains: number[];
   memRatio: number;
+  /** Not in DAOS: all members of each domain in fault_domains. */
+  domainRanks: PoolExtendReq_DomainRanks[];
+}
+
+export interface PoolExtendReq_DomainRanks {
+  id: number;
+  ranks: number[];
 }
 
 export interface PoolExtendResp {
@@ -1783,7 +1790,7 @@ export const PoolDrainResp: MessageFns<PoolDrainResp> = {
 };
 
 function createBasePoolExtendReq(): PoolExtendReq {
-  return { sys: "", id: "", ranks: [], svcRanks: [], tierBytes: [], faultDomains: [], memRatio: 0 };
+  return { sys: "", id: "", ranks: [], svcRanks: [], tierBytes: [], faultDomains: [], memRatio: 0, domainRanks: [] };
 }
 
 export const PoolExtendReq: MessageFns<PoolExtendReq> = {
@@ -1827,6 +1834,9 @@ export const PoolExtendReq: MessageFns<PoolExtendReq> = {
     }
     if (message.memRatio !== 0) {
       writer.uint32(61).float(message.memRatio);
+    }
+    for (const v of message.domainRanks) {
+      PoolExtendReq_DomainRanks.encode(v!, writer.uint32(802).fork()).join();
     }
     return writer;
   },
@@ -1940,6 +1950,14 @@ export const PoolExtendReq: MessageFns<PoolExtendReq> = {
             message.memRatio = reader.float();
             continue;
           }
+          case 100: {
+            if (tag !== 802) {
+              break;
+            }
+
+            message.domainRanks.push(PoolExtendReq_DomainRanks.decode(reader, reader.uint32()));
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -1964,6 +1982,88 @@ export const PoolExtendReq: MessageFns<PoolExtendReq> = {
     message.tierBytes = object.tierBytes?.map((e) => BigInt(e)) || [];
     message.faultDomains = object.faultDomains?.map((e) => e) || [];
     message.memRatio = object.memRatio ?? 0;
+    message.domainRanks = object.domainRanks?.map((e) => PoolExtendReq_DomainRanks.fromPartial(e)) || [];
+    return message;
+  },
+};
+
+function createBasePoolExtendReq_DomainRanks(): PoolExtendReq_DomainRanks {
+  return { id: 0, ranks: [] };
+}
+
+export const PoolExtendReq_DomainRanks: MessageFns<PoolExtendReq_DomainRanks> = {
+  encode(message: PoolExtendReq_DomainRanks, writer: BinaryWriter = new BinaryWriter()): BinaryWriter {
+    if (message.id !== 0) {
+      writer.uint32(8).uint32(message.id);
+    }
+    if (message.ranks.length !== 0) {
+      writer.uint32(18).fork();
+      for (const v of message.ranks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    return writer;
+  },
+
+  decode(input: BinaryReader | Uint8Array, length?: number): PoolExtendReq_DomainRanks {
+    const reader = input instanceof BinaryReader ? input : new BinaryReader(input);
+    const previousRecursionDepth = (reader as any).__tsProtoDecodeDepth ?? 0;
+    if (previousRecursionDepth >= 100) {
+      throw new globalThis.Error("protobuf decode recursion limit exceeded");
+    }
+    (reader as any).__tsProtoDecodeDepth = previousRecursionDepth + 1;
+    try {
+      const end = length === undefined ? reader.len : reader.pos + length;
+      const message = createBasePoolExtendReq_DomainRanks();
+      while (reader.pos < end) {
+        const tag = reader.uint32();
+        switch (tag >>> 3) {
+          case 1: {
+            if (tag !== 8) {
+              break;
+            }
+
+            message.id = reader.uint32();
+            continue;
+          }
+          case 2: {
+            if (tag === 16) {
+              message.ranks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 18) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.ranks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
+        }
+        if ((tag & 7) === 4 || tag === 0) {
+          break;
+        }
+        reader.skip(tag & 7);
+      }
+      return message;
+    } finally {
+      (reader as any).__tsProtoDecodeDepth = previousRecursionDepth;
+    }
+  },
+
+  create(base?: DeepPartial<PoolExtendReq_DomainRanks>): PoolExtendReq_DomainRanks {
+    return PoolExtendReq_DomainRanks.fromPartial(base ?? {});
+  },
+  fromPartial(object: DeepPartial<PoolExtendReq_DomainRanks>): PoolExtendReq_DomainRanks {
+    const message = createBasePoolExtendReq_DomainRanks();
+    message.id = object.id ?? 0;
+    message.ranks = object.ranks?.map((e) => e) || [];
     return message;
   },
 };
