@@ -1,7 +1,8 @@
 import { ComponentStatus, ComponentType, MapOp, PoolMap, poolMapOfTree, poolMapUpdate, uuidGenerate, type DomainTree } from '@daos/common';
-import { successionBegin } from '@daos/common/internal';
+import { successionBegin, successionRevert } from '@daos/common/internal';
 import type { ContainerState } from '@daos/pool/ds';
 
+import { withoutRetired } from '../../src/ds/membership/retirement.js';
 import { planSuccession, type SuccessionFacts, type SuccessionRequest } from '../../src/ds/membership/succession_plan.js';
 import { FILLING, PLACED } from './succession_samples.js';
 
@@ -81,6 +82,12 @@ describe('the plan of a replacement', () => {
     expect(plan(facts)).toMatch(/^waiting: container plain .* reintegrated first/);
     expect(plan({ ...facts, isAlive: () => false })).toMatch(/^refused: container plain .*--force/);
     expect(plan(facts, { force: true })).toBe('ready for 1');
+  });
+
+  it('leaves neither the replaced rank nor a reverted successor in queries', () => {
+    const counted = (ranks: number[]) => ({ ranks, disabledRanks: [], targets: { length: 3 } });
+    expect(withoutRetired(successionRevert(filling), [])).toMatchObject(counted([0, 1, 2]));
+    expect(withoutRetired(placed, [])).toMatchObject(counted([0, 3, 2]));
   });
 
   it('reads the maps that 0.8.0 has stored', () => {

@@ -1,5 +1,5 @@
 import { f, messageCodec } from '@daos/cart';
-import { ComponentStatus, DaosError, type PoolMap } from '@daos/common';
+import { ComponentFlag, ComponentStatus, DaosError, type PoolMap } from '@daos/common';
 import type { RdbTx } from '@daos/rdb';
 
 import type { ContainerState } from '../service/container_state.js';
@@ -28,9 +28,9 @@ export function poolRetiredRanks(tx: Pick<RdbTx, 'lookup'>): readonly number[] {
   return bytes ? codec.decode(bytes).ranks : [];
 }
 
-/** What queries and metrics count of a map. */
+/** What queries and metrics count of a map. A rank that a replacement has left without a place is not counted either. */
 export function withoutRetired(map: PoolMap, retired: readonly number[]) {
-  const counts = (rank: number): boolean => !retired.includes(rank);
+  const counts = (rank: number): boolean => !retired.includes(rank) && map.rankDomain(rank)?.flags !== ComponentFlag.SURPLUS;
   return {
     ranks: map.ranks().filter(counts),
     disabledRanks: map.disabledRanks().filter(counts),
