@@ -10,7 +10,7 @@ import type { PoolSystem } from '../system.js';
 const log = getLogger('pool');
 
 /**
- * Starts this engine's replica of a pool service, if it has one. A replica with a corrupt page is set aside if the service has others:
+ * Starts this engine's replica of a pool service, if it has one. A corrupt replica is set aside if the service has others:
  * their leader then finds it missing, and adds a new one.
  */
 export async function startReplica(system: PoolSystem, pool: Uuid): Promise<void> {
@@ -25,7 +25,8 @@ export async function startReplica(system: PoolSystem, pool: Uuid): Promise<void
     });
   } catch (error) {
     const hasOthers = (system.serviceRecord(pool)?.svcRanks.length ?? 0) > 1;
-    if (!isDaosError(error, 'CSUM') || !hasOthers) throw error;
+    // An I/O error without a cause is about the content, such as a gap in the log.
+    if (!isDaosError(error, 'CSUM', 'DF_INVAL', 'IO') || (error.der === 'IO' && error.cause !== undefined) || !hasOthers) throw error;
     const [directory, prefix] = [dirname(path), `corrupt-${Date.now()}.`];
     for (const name of await readdir(directory)) {
       if (name.startsWith(basename(path)) && !name.endsWith('-lock')) await copyFile(join(directory, name), join(directory, prefix + name));
