@@ -71,6 +71,14 @@ export class LayoutBuilder {
   build(request: LayoutRequest, wantedGroup = -1): BuiltLayout {
     const { groupCount, groupSize } = request;
     this.reserve(groupCount * groupSize);
+    const existing = this.view.faultDomainCount;
+    if (request.spansDomains && existing > 0 && existing < groupSize) {
+      // DAOS puts the shard of a domain that is being added on an old target, where readers and the rebuild take it for a replica.
+      const built = this.build({ ...request, groupSize: existing }, wantedGroup);
+      built.positions.fill(-1, existing, groupSize);
+      built.verdicts.fill(0, existing, groupSize);
+      return { ...built, count: groupSize };
+    }
     this.setKeys(request);
     this.marks.clear();
     const remaps: Remap[] = [];

@@ -19,6 +19,8 @@ export interface LayoutRequest {
   readonly oidLo: bigint;
   readonly groupCount: number;
   readonly groupSize: number;
+  /** Its one group has a shard for each fault domain, which exists only in the layouts that know that domain. */
+  readonly spansDomains: boolean;
   /** Layer of which a group uses each domain once. */
   readonly faultLevel: number;
   readonly layoutVersion: number;
@@ -61,6 +63,7 @@ export function layoutRequest(map: PoolMap, oid: ObjectId, options: PlaceOptions
     oidLo: oid.lo,
     groupCount: size.groupCount,
     groupSize: size.groupSize,
+    spansDomains: sharesTargets && found.groupSize === GROUP_SIZE_MAX,
     faultLevel,
     layoutVersion,
     perfDomains: affinity.perfDomains,

@@ -43,6 +43,8 @@ export class MapView {
   readonly hasChanges: boolean;
   /** Some target can hold shards. */
   readonly hasUsable: boolean;
+  /** Those that exist for this view. */
+  readonly faultDomainCount: number;
 
   constructor(
     readonly map: PoolMap,
@@ -64,6 +66,7 @@ export class MapView {
     this.verdicts = Uint8Array.from(targets, (target) => this.verdict(target));
     this.hasChanges = targets.some((target) => target.status !== ComponentStatus.UPIN);
     this.hasUsable = this.verdicts.some((verdict, i) => (verdict & Verdict.REMAP) === 0 && this.targetSkipped[i] === 0);
+    this.faultDomainCount = map.domainsOf(faultLevel).filter(({ position }) => this.domainSkipped[position] === 0).length;
     for (let position = 0; position < domains.length; position++) this.addDomain(position);
   }
 

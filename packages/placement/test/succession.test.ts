@@ -81,6 +81,19 @@ describe.each(seedsOf('succession', 1))('a successor (seed %i)', (seed) => {
   });
 });
 
+it('an extension gives an object with a replica in each fault domain a further one, which nobody reads before it is filled', () => {
+  const map = poolOf({ perfDomains: 0, nodes: [[2], [2], [2]] });
+  const during = live(map, [5]);
+  for (const oid of oidsOf('RP_XSF', 20)) {
+    expect(placesOf(during, oid, { readOnly: true })).toEqual([...placesOf(map, oid, {}), '-1 on -1/-1']);
+    expect(
+      poolPlacement(during)
+        .findRebuild(oid, during.version)
+        .map(({ shard }) => shard),
+    ).toContain(3);
+  }
+});
+
 describe('a succession', () => {
   const map = poolOf({ perfDomains: 0, nodes: [[2], [2], [2]] });
   const during = successionBegin(map, 1, 3);

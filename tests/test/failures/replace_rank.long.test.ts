@@ -130,6 +130,21 @@ describe('dmg system replace', () => {
   );
 
   it(
+    'leaves pools that can be extended, also with a replica on every rank',
+    async () => {
+      await dmg('pool create --scm-size=64MiB --nvme-size=128MiB --ranks=0,2 two');
+      await (await daos.poolConnect('two')).contCreate({ label: 'everywhere', props: { rd_fac: '1', rd_lvl: '1' } });
+      const stop = await write(['two everywhere', 'one plain']);
+      for (const [pool, rank] of Object.entries({ two: 4, one: 0 })) await dmg(`pool extend --ranks=${rank} ${pool}`);
+      for (const pool of ['two', 'one']) await dmg(`pool query --watch ${pool}`);
+      await stop();
+      await expectIntact(['two everywhere', 'one plain']);
+      await dmg('pool destroy --recursive --force two');
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'gives up the only copies on a failed rank only with --force',
     async () => {
       await dmg('system stop --force --ranks=2');
