@@ -33,6 +33,11 @@ export class MapView {
   /** 1: the component does not exist for this view. */
   readonly domainSkipped: Uint8Array;
   readonly targetSkipped: Uint8Array;
+  /**
+   * 1: it does not even count as a free target of its fault domain. In DAOS a skipped one does, so an extension moves shards of objects that
+   * take all targets before any is copied. A rank that an earlier release has reverted still counts, because data was stored that way.
+   */
+  readonly targetAbsent: Uint8Array;
   /** 1: targets hang below. */
   readonly atFaultLevel: Uint8Array;
   /** Position of the fault-level domain of a target. */
@@ -51,6 +56,7 @@ export class MapView {
     readonly faultLevel: number,
     readonly mode: LayoutMode,
     readonly version: number,
+    hidesNewRanks = false,
   ) {
     const { domains, targets } = map;
     this.childCount = new Int32Array(domains.length);
@@ -61,6 +67,11 @@ export class MapView {
     this.parent = Int32Array.from(domains, (domain) => domain.parent);
     this.domainSkipped = Uint8Array.from(domains, (domain) => (this.isSkipped(domain) ? 1 : 0));
     this.targetSkipped = Uint8Array.from(targets, (target) => (this.isSkipped(target) ? 1 : 0));
+    const isHidden = ({ status, parent }: PoolTarget): boolean =>
+      status === ComponentStatus.UP || domains[parent]?.flags === ComponentFlag.WITHDRAWN;
+    this.targetAbsent = this.targetSkipped.map((isSkipped, i) =>
+      Number(hidesNewRanks && isSkipped === 1 && isHidden(targets[i] as PoolTarget)),
+    );
     this.atFaultLevel = new Uint8Array(domains.length);
     this.faultDomain = new Int32Array(targets.length);
     this.verdicts = Uint8Array.from(targets, (target) => this.verdict(target));

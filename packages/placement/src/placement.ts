@@ -179,7 +179,7 @@ export class Placement implements PlacementMap {
       const successor = map.succession && map.rankDomain(map.succession.successor);
       const isSucceeded = successor !== undefined && mode === LayoutMode.POST && successor.inOutVersion <= version;
       builder = new LayoutBuilder(
-        new MapView(isSucceeded ? successionFinish(map, map.version) : map, faultLevel, mode, version),
+        new MapView(isSucceeded ? successionFinish(map, map.version) : map, faultLevel, mode, version, this.rules.sharesTargets),
         layoutVersion,
       );
       this.builders.set(key, builder);

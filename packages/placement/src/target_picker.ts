@@ -204,11 +204,11 @@ export class TargetPicker {
     }
   }
 
-  /** As `allTaken`, but targets that do not exist for the view count as free. */
+  /** As `allTaken`, but skipped targets count as free unless they are absent. */
   private everyTargetTaken(domain: number): boolean {
     const end = this.view.childEnd[domain] ?? 0;
     for (let target = this.view.childStart[domain] ?? 0; target < end; target++) {
-      if (this.marks.taken[target] === 0) return false;
+      if (this.marks.taken[target] === 0 && this.view.targetAbsent[target] === 0) return false;
     }
     return true;
   }

@@ -60,6 +60,19 @@ describe.each(seedsOf('succession', 1))('a successor (seed %i)', (seed) => {
     });
   });
 
+  it('is like a further rank on a host, which changes no read, also when it is reverted', () => {
+    forAll(({ map, rank, options }) => {
+      const node = map.domains[map.rankDomain(rank)!.parent]!;
+      if (node.parent !== 0 || (node.status & (ComponentStatus.UPIN | DOWN)) === 0) return;
+      const grown = poolMapExtend(map, { ranks: [SUCCESSOR], targetsPerRank: 2, faultDomains: [0, 2, 0, 1, 1, node.id, 1, SUCCESSOR] });
+      const during = poolMapUpdate(grown.map, MapOp.EXTEND, grown.newTargets).map;
+      const reverted = poolMapUpdate(during, MapOp.REVERT_REBUILD, grown.newTargets).map;
+      const reads = (one: PoolMap) =>
+        ['S4', 'S8', 'S32'].flatMap((name) => oidsOf(name, 4).map((oid) => placesOf(one, oid, { ...options, readOnly: true })));
+      expect([reads(during), reads(reverted)]).toEqual([reads(map), reads(map)]);
+    });
+  });
+
   it('moves no shard to another rank in a pool without failures', () => {
     forAll(({ map, rank, options, oids }) => {
       if (map.activeTargetCount() < map.targets.length) return;

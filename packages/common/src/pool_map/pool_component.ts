@@ -40,6 +40,8 @@ export const ComponentFlag = {
   SUCCESSOR: 4,
   /** Not in DAOS, of a domain: it is no place for shards. A rank that was replaced or has not succeeded, or a domain that holds such. */
   SURPLUS: 8,
+  /** Not in DAOS, of a rank: its extension was reverted, and the layouts are those from before that. */
+  WITHDRAWN: 16,
 } as const;
 
 const STATUS_NAMES: Readonly<Record<number, string>> = {

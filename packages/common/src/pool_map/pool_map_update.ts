@@ -162,11 +162,21 @@ function changeDomains(draft: Draft, op: MapOp, rank: number, excludeRank: boole
     if (next === UP) {
       domain.inOutVersion = version;
       if (before === DOWN) domain.flags = ComponentFlag.DOWN2UP;
+      else if (before === NEW) domain.flags = 0;
     } else if (next === UPIN) domain.inOutVersion = version;
-    else if (next === NEW) domain.inOutVersion = 0;
+    else if (next === NEW) withdraw(draft, position);
     else if (next === DOWN && op !== MapOp.REVERT_REBUILD) domain.failSeq = version;
     else if (next === DOWNOUT && before === DOWN) domain.flags = ComponentFlag.DOWN2OUT;
   }
+}
+
+/** Not as in DAOS, a domain that had failed before the extension stays part of the layouts, and a rank within an older domain is marked. */
+function withdraw(draft: Draft, position: number): void {
+  const [domain, parent] = [draft.domains[position], draft.domains[draft.parentOf(position)]];
+  if (!domain || !parent) return;
+  if (domain.failSeq > 1) domain.status = DOWN;
+  else domain.inOutVersion = 0;
+  if (domain.type === ComponentType.RANK && parent.version < domain.version) domain.flags = ComponentFlag.WITHDRAWN;
 }
 
 /** Status that an operation on one of its targets gives a rank, if any. */
