@@ -58,6 +58,16 @@ describe('the health of a pool', () => {
     expect(assess({ ...facts, map: mapOf(4, EXCLUDE, FINISH_REBUILD) }).text).toMatch(`warning: device ${uuid}`);
   });
 
+  it('advises to return a faulty device when the reintegration that it waits for has stalled', () => {
+    const faultyDevices = [{ rank: 0, uuid: uuidGenerate(), targets: [0], reason: 'it stalls' }];
+    const facts = { containers: [container('copies', 1)], faultyDevices, map: mapOf(4, EXCLUDE, REINT), rebuild: BUSY };
+    const faults = [{ kind: 'rebuild_stalled', text: 'no progress', command: 'dmg pool list-transactions tank' }];
+    expect([assess(facts).commands[0], assess({ ...facts, faults }).commands[0]]).toEqual([
+      'dmg pool query --watch tank',
+      expect.stringContaining('list-devices'),
+    ]);
+  });
+
   it('says how to undo an interrupted rollback while another problem has the next command', () => {
     const containers = [container('c', 1, { rewrite: { stable: 42n, host: undefined } })];
     const { text } = assess({ containers, map: mapOf(4, EXCLUDE), rebuild: BUSY });

@@ -64,7 +64,10 @@ export class Recovery {
     if (faulty && !report.includes(faulty.uuid) && ++this.unreportedPolls === UNREPORTED_POLLS_MAX && isOfPool)
       this.world.report(new Violation('wrong health', `device ${faulty.uuid} is faulty, but health reports [${report}]`));
     const isAdvised = all.some(({ command }) => command.includes('list-devices')) && !first?.command.includes('--watch');
-    if (faulty && (isAdvised || (!first && this.unreportedPolls >= UNREPORTED_POLLS_MAX))) await returnToService(this.world, faulty);
+    // A leader of the previous release advises to wait for a rebuild that needs the faulty device.
+    const isStuck = this.world.configuration.hasPreviousServers && report.includes('has made no progress');
+    if (faulty && (isAdvised || isStuck || (!first && this.unreportedPolls >= UNREPORTED_POLLS_MAX)))
+      await returnToService(this.world, faulty);
     else if (!faulty && disabledTargets > 0 && (!first || /list-devices|RANK/.test(first.command)))
       return this.follow(`dmg pool reintegrate tank --ranks=${[...(disabledRanks ?? [])]}`, report);
     else if (first) return this.follow(first.command, report);

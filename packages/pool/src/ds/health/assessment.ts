@@ -26,7 +26,7 @@ export interface HealthFacts extends ToleranceFacts {
   /** Whether the last report of a rank announced a planned stop. */
   readonly wasStopped?: (rank: number) => boolean;
   /** What ranks and clients have reported. */
-  readonly faults?: readonly PoolProblem[];
+  readonly faults?: readonly (PoolProblem & { readonly kind?: string })[];
   /** How long the rebuild still waits for excluded ranks. */
   readonly holdMs?: number;
   readonly rebuild: PoolRebuildStatus;
@@ -105,7 +105,9 @@ function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {
 function neededDevices(facts: HealthFacts): PoolProblem[] {
   const { map, returns, name, rebuild } = facts;
   const away = returns.filter(({ state }) => state === 'away').map(({ rank }) => rank);
-  const isRecovering = (returns.length > 0 || map.targets.some(isReturning)) && rebuild.errorStatus !== DATA_LOSS;
+  // The returning ranks may need the very data of the faulty device.
+  const isStuck = rebuild.errorStatus === DATA_LOSS || facts.faults?.some(({ kind }) => kind === 'rebuild_stalled') === true;
+  const isRecovering = (returns.length > 0 || map.targets.some(isReturning)) && !isStuck;
   return faultyDevices(facts, true).map((device) => {
     const text = `${faultOf(device)}, and the pool still needs its data`;
     if (isRecovering) {
