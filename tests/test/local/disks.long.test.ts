@@ -114,6 +114,25 @@ describe('daos_local on disks', () => {
   );
 
   it(
+    'advises to destroy a pool that was lost with a disk, which can then be replaced',
+    async () => {
+      await start('ab', '--size=200MB');
+      const dmg = (line: string) => runCommand('dmg', 'dmg', ['-o', join(service.dir, 'daos_control.yml'), ...line.split(' ')]);
+      const { membership } = JSON.parse(readFileSync(join(service.dir, 'disks.json'), 'utf8'));
+      await dmg(`pool create solo --scm-size=48MiB --nvme-size=64MiB --ranks=${membership.members[1].rank}`);
+      await service.stop();
+      renameSync(join(cwd, 'b'), join(cwd, 'away'));
+      await expect(start('a', '--degraded')).rejects.toThrow(/pool solo is lost entirely.* --accept-loss/);
+      await start('a', '--degraded', '--accept-loss');
+      const [, command = ''] = /^dmg -o \S+ (.*solo) {2}#/.exec((await service.status()).next ?? '') ?? [];
+      expect(await dmg(command)).toMatchObject({ code: 0 });
+      await succeeds('disk replace b c');
+      expect(await service.status()).toMatchObject({ code: 0, next: null });
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'makes running clients wait, and not fail, while two disks resume from one',
     async () => {
       await start('ab');

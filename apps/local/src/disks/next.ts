@@ -1,4 +1,7 @@
 // The command that the state of the disks calls for. No I/O.
+import { shellWord } from '@daos/gurt/internal';
+
+import { SystemFolder } from '../folder.js';
 import { startCommand } from '../start_options.js';
 import { pathsOf } from './assembly.js';
 import { isUnfinished } from './membership.js';
@@ -14,12 +17,13 @@ export interface Situation {
   readonly isServing: boolean;
   /** A container may have data only on a disk that is out. */
   readonly lacksData: boolean;
+  readonly lostPools: readonly string[];
   /** What followed from the servers' last report on these disks. */
   readonly verdict: string | undefined;
 }
 
 /** Null leaves it to the advice of the pools. */
-export function nextCommand({ record, disks, isStarted, isServing, lacksData, verdict }: Situation): string | null {
+export function nextCommand({ record, disks, isStarted, isServing, lacksData, lostPools: [lostPool], verdict }: Situation): string | null {
   const { dir, membership, places } = record;
   const staying = disks.filter(({ successor }) => successor === undefined);
   const broken = staying.filter(({ problem }) => problem !== undefined);
@@ -32,6 +36,10 @@ export function nextCommand({ record, disks, isStarted, isServing, lacksData, ve
     return isNew ? resumeCommand(dir, intact) : startCommand(dir);
   }
   if (verdict !== undefined) return verdict;
+  if (lostPool !== undefined) {
+    const dmg = `dmg -o ${shellWord(new SystemFolder(dir).controlConfig)}`;
+    return `${dmg} pool destroy --force --recursive ${shellWord(lostPool)}  # only if its disks are lost for good`;
+  }
   const isChanging =
     (wanted: 'replaces' | 'isAdded') =>
     ({ slot }: DiskFacts): boolean => {

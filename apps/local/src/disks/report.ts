@@ -1,5 +1,5 @@
 // The state of each disk, from its directory and from what the servers report.
-import { smdQuery, systemReplace, type ControlClient, type PoolInfo } from '@daos/control';
+import { smdQuery, systemRecover, systemReplace, type ControlClient, type PoolInfo } from '@daos/control';
 
 import type { PoolReport } from '../storage/pools.js';
 import { deviceWarnings } from './device_warnings.js';
@@ -77,8 +77,8 @@ export async function diskReport(
     slotsOf(record.membership).map(async (slot): Promise<DiskFacts> => {
       const [path, member, outage] = [nameOf(record, slot), record.membership.members[slot] as Member, record.outages?.[slot]];
       const found = record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined;
-      // A stopped system does not record a repair.
-      const known = running || outage === undefined ? outage : await writeProblem(path, PROBE_TIMEOUT_MS);
+      // A stopped system records neither a failure nor a repair.
+      const known = running || !found?.label ? outage : await writeProblem(path, PROBE_TIMEOUT_MS);
       const problem = problemOf(record.membership, member, found) ?? known ?? faulty?.get(member.rank ?? -1);
       const successor = successorOf(record.membership, slot);
       return {
@@ -94,7 +94,9 @@ export async function diskReport(
   const out = all.filter(({ problem }) => problem !== undefined).map(({ slot }) => slot);
   const verdict = record.verdict?.out.join() === out.join() ? record.verdict : undefined;
   const lacksData = pools.some(({ health }) => health?.containers.some(({ failures }) => failures < 0));
+  const lostPools = running ? await lostPoolsOf(running) : [];
   const notes = [
+    ...lostPools.map((pool) => `pool ${pool} is lost with the disks that are out: bring them back, or destroy it`),
     ...(verdict ? [verdict.text] : []),
     ...(change?.state === 'blocked' ? [change.detail] : []),
     ...[...shared, ...pools.flatMap((pool) => spaceWarning(record, pool))].map((text) => `warning: ${text}`),
@@ -102,7 +104,7 @@ export async function diskReport(
   return {
     disks: disks.map(({ slot: _slot, isReusable: _isReusable, ...status }) => status),
     failures_tolerated: shared.length > 0 ? 0 : toleranceOf(record, all, running?.pools),
-    next: nextCommand({ record, disks, isStarted, isServing: running !== undefined, lacksData, verdict: verdict?.next }),
+    next: nextCommand({ record, disks, isStarted, isServing: running !== undefined, lacksData, lostPools, verdict: verdict?.next }),
     ...(notes.length > 0 && { notes: notes.map((text) => inDiskTerms(text, record)) }),
   };
 }
@@ -123,6 +125,12 @@ export async function faultyRanks(client: ControlClient): Promise<Map<number, st
   return new Map(
     devices.flatMap(({ rank, problem, tgtIds }) => (problem !== undefined && tgtIds.length > 0 ? [[rank, problem] as const] : [])),
   );
+}
+
+async function lostPoolsOf({ client, pools }: Running): Promise<string[]> {
+  if (pools.every(({ info }) => info)) return [];
+  const report = await systemRecover(client, { dryRun: true }, { ...CALL, failOnUnavailable: true }).catch(() => undefined);
+  return report?.lostPools ?? [];
 }
 
 /** A query counts a rank as enabled while it is still being filled. */

@@ -6,6 +6,8 @@ const UNHEALTHY = /^(?!.*DER_(CSUM|DATA_LOSS)\b)/s;
 const ANY = /^/;
 /** What servers and the kernel log about a broken device, even if redundancy hides it from clients. */
 const DEVICE_LOG = /^(daos_(server|engine|local)\S*|kernel): (?!.*DER_(RF|DATA_LOSS)\b)/;
+/** A resize writes to every device. */
+const RESIZE_OF_DEVICE = /^resize: .*DER_NVME_IO/;
 /** Servers and their administrator deal with all containers, and the weakest decides. */
 const OF_ALL = /daos_(server|engine|local)\S*: |\w+: Error: dmg /;
 const OF_PLAIN = /tenant \w+ plain\//;
@@ -52,7 +54,7 @@ export class Failures {
 
   addDevice(domain: number | string): void {
     this.hasBrokenDevice = true;
-    this.conditions.begin(DEVICE_LOG, { includesDamage: true });
+    for (const errors of [DEVICE_LOG, RESIZE_OF_DEVICE]) this.conditions.begin(errors, { includesDamage: true });
     this.add(domain);
   }
 

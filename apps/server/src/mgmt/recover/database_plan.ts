@@ -39,7 +39,9 @@ export function planDatabase(survivors: readonly Survivor[]): DatabasePlan {
   const [recent] = sound;
   if (!recent) return { obstacle: copies.length > 0 ? ROLLED_BACK : NO_COPY };
   const hasQuorum = isMajority(sound, recent);
-  if (!hasQuorum && isMajority(copies, recent)) return { obstacle: ROLLED_BACK };
+  // Accepting a rollback needs every voter. Without one, the copies that have gone back are as good as lost.
+  const areAllPresent = recent.voters.every((voter) => copies.some(({ replica }) => replica === voter));
+  if (!hasQuorum && areAllPresent) return { obstacle: ROLLED_BACK };
   // The copies were read at different moments, so a follower can seem to be ahead of its leader.
   const leader = hasQuorum ? sound.find(({ hello, lastTerm }) => hello.isLeader && lastTerm >= recent.lastTerm) : undefined;
   const { address, hello, system } = leader ?? recent;

@@ -91,6 +91,7 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
     isDatabaseStalled: !hasDatabase || before.run !== undefined,
     stalledPools: stalled.map(({ record }) => record.label || record.uuid),
     presentRanks: ranksOf(here),
+    lostPools: system.pools.flatMap(({ uuid, label }) => (before.lostPools.includes(uuid) ? label || uuid : [])),
     lostRanks: [...run.lost],
     returningRanks: returning,
     problems: [...databaseProblems(facts.survivors), ...poolProblems],

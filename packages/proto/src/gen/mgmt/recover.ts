@@ -37,6 +37,8 @@ export interface SystemRecoverResp {
   stalledPools: string[];
   /** Ranks whose storage the survivors have. */
   presentRanks: number[];
+  /** Pools that an earlier recovery has lost entirely. They are kept for ranks that return. */
+  lostPools: string[];
 }
 
 /** A surviving server whose copy of the system database or of a pool service is unreadable. */
@@ -172,6 +174,7 @@ function createBaseSystemRecoverResp(): SystemRecoverResp {
     isDatabaseStalled: false,
     stalledPools: [],
     presentRanks: [],
+    lostPools: [],
   };
 }
 
@@ -218,6 +221,9 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
         writer.uint32(v);
       }
       writer.join();
+    }
+    for (const v of message.lostPools) {
+      writer.uint32(90).string(v!);
     }
     return writer;
   },
@@ -345,6 +351,14 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
 
             break;
           }
+          case 11: {
+            if (tag !== 90) {
+              break;
+            }
+
+            message.lostPools.push(reader.string());
+            continue;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -372,6 +386,7 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     message.isDatabaseStalled = object.isDatabaseStalled ?? false;
     message.stalledPools = object.stalledPools?.map((e) => e) || [];
     message.presentRanks = object.presentRanks?.map((e) => e) || [];
+    message.lostPools = object.lostPools?.map((e) => e) || [];
     return message;
   },
 };
