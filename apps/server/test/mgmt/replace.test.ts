@@ -1,10 +1,15 @@
 import { SystemReplaceReq } from '@daos/proto/mgmt/replace';
 
+import type { ServerContext } from '../../src/context.js';
+import type { CallContext } from '../../src/grpc/chain.js';
+import { PoolLocks } from '../../src/mgmt/pools/locks.js';
+import { storeRecovery } from '../../src/mgmt/recover/record.js';
 import { planned } from '../../src/mgmt/replace/command.js';
+import { PoolSteps } from '../../src/mgmt/replace/pool_steps.js';
 import { lastSuccession, neighborsOf, refuseSuccessor, storeSuccession } from '../../src/system/succession.js';
 import { SystemDb } from '../../src/system/system_db.js';
 import { SystemOp } from '../../src/system/system_state.js';
-import { makeMember } from './records.js';
+import { makeMember, makePool } from './records.js';
 
 /** As version 0.8.0 stores it. */
 const FROZEN = '{"format":1,"ranks":[0,2],"successor":3,"force":true,"overcommit":false,"result":{"losses":["pool tank"],"notes":[]}}';
@@ -54,5 +59,20 @@ describe('the record of a replacement', () => {
 
   it('knows the neighbors of a successor at each level', () => {
     expect(neighborsOf(db.state, 3)).toEqual([[0], [0, 1]]);
+  });
+});
+
+describe('a pool that does not respond', () => {
+  it('refuses a replacement, with the remedy, only if a recovery has given it up', async () => {
+    const pool = { ...makePool('solo'), state: 'Ready' as const };
+    await db.addPool(pool);
+    const context = { ms: { requireLeader: () => db, requireReplica: () => db }, harness: { waitReadyClient: async () => ({}) } };
+    const steps = new PoolSteps(context as unknown as ServerContext, new PoolLocks(), plan(0, 3), {} as CallContext);
+    await expect(steps.ask(pool, 'query')).rejects.toThrow(/unable to find any available service ranks/);
+    await db.commit(() => storeRecovery({ givenUp: [], lostPools: [pool.uuid] }));
+    expect(await steps.ask(pool, 'query')).toMatchObject({
+      state: 'refused',
+      detail: expect.stringContaining('dmg pool destroy --force --recursive solo'),
+    });
   });
 });

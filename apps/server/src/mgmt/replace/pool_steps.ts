@@ -10,6 +10,7 @@ import { neighborsOf, type Succession } from '../../system/succession.js';
 import { forwardToPool } from '../pools/forward.js';
 import type { PoolLocks } from '../pools/locks.js';
 import { requireRoom, usagesOf } from '../pools/room.js';
+import { storedRecovery } from '../recover/record.js';
 
 const Action = { query: 0, advance: 1, begin: 2, revert: 3 } as const;
 
@@ -34,7 +35,11 @@ export class PoolSteps {
     return forward(
       PoolReplaceReq.fromPartial({ id: pool.uuid, action: Action[action], ranks, successor, force, neighbors, tierBytes }),
       this.call,
-    );
+    ).catch((error: unknown) => {
+      if (!storedRecovery(context.ms.requireLeader().state).lostPools.includes(pool.uuid)) throw error;
+      const remedy = `bring its ranks back, or destroy it with dmg pool destroy --force --recursive ${nameOf(pool)}`;
+      return PoolReplaceResp.fromPartial({ state: 'refused', detail: `pool ${nameOf(pool)} was lost in a recovery: ${remedy}` });
+    });
   }
 
   /** DER_NOSPACE unless the successor can hold all that the pools may take. */
