@@ -35,7 +35,16 @@ function after(map: PoolMap, rank: number, ...ops: MapOp[]): PoolMap {
 
 function plan(facts: Partial<SuccessionFacts>, request: Partial<SuccessionRequest> = {}): string {
   const found = planSuccession(
-    { name: 'tank', map: WHOLE, serviceRanks: [0, 1, 2], deadRanks: [], containers: [], isAlive: () => true, ...facts },
+    {
+      name: 'tank',
+      map: WHOLE,
+      serviceRanks: [0, 1, 2],
+      deadRanks: [],
+      containers: [],
+      isAlive: () => true,
+      returningRanks: [1],
+      ...facts,
+    },
     { ranks: [1], successor: 3, neighbors: [[]], force: false, ...request },
   );
   return `${found.state}${'detail' in found ? `: ${found.detail}` : 'rank' in found ? ` for ${found.rank}` : ''}`;
@@ -80,6 +89,7 @@ describe('the plan of a replacement', () => {
     const containers: ContainerState[] = [{ uuid: uuidGenerate(), label: 'plain', ...state, unclean: 'recovering' }];
     const facts = { map: after(WHOLE, 1, EXCLUDE, FINISH_REBUILD), containers };
     expect(plan(facts)).toMatch(/^waiting: container plain .* reintegrated first/);
+    expect(plan({ ...facts, returningRanks: [] })).toMatch(/^refused: container plain .*dmg pool reintegrate --ranks=1 tank/);
     expect(plan({ ...facts, isAlive: () => false })).toMatch(/^refused: container plain .*--force/);
     expect(plan(facts, { force: true })).toBe('ready for 1');
   });

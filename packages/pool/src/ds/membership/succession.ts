@@ -9,11 +9,13 @@ import { mirrorsServices, planReplicas, replicaCountOf } from '../replicas/repli
 import { poolPropNumber } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
+import { absencesLoad } from './absences.js';
 import { checkNotRestoring, poolChangeTargets, replaceMap } from './map_change.js';
 import { rebuildHoldSet } from './rebuild_hold.js';
 import { poolRetire, retirementFacts } from './retirement.js';
+import { absentTargets } from './return_plan.js';
 import { byRank } from './returning.js';
-import { planSuccession, type SuccessionPlan, type SuccessionRequest } from './succession_plan.js';
+import { planSuccession, type SuccessionFacts, type SuccessionPlan, type SuccessionRequest } from './succession_plan.js';
 
 export interface SuccessionStatus {
   /**
@@ -35,8 +37,7 @@ type Planner = (tx: RdbTx) => SuccessionPlan;
 
 export async function poolReplace(service: PoolService, action: number, request: SuccessionRequest): Promise<SuccessionStatus> {
   const { successor } = request;
-  const planIn: Planner = (tx) =>
-    planSuccession({ ...retirementFacts(service, tx), isAlive: (rank) => service.host.isMember(rank) }, request);
+  const planIn: Planner = (tx) => planSuccession(successionFacts(service, tx), request);
   if (action === ReplaceAction.REVERT)
     await changeMap(service, () => (service.map.succession?.successor === successor ? successionRevert(service.map) : service.map));
   const plan = await service.read(planIn);
@@ -50,6 +51,15 @@ export async function poolReplace(service: PoolService, action: number, request:
   if (action !== ReplaceAction.BEGIN) return status;
   await begin(service, successor, planIn);
   return statusOf(service, await service.read(planIn));
+}
+
+function successionFacts(service: PoolService, tx: RdbTx): SuccessionFacts {
+  const absent = poolPropNumber(tx, PoolProp.AUTO_REINTEGRATE) === 0 ? [] : absentTargets(service.map, absencesLoad(tx));
+  return {
+    ...retirementFacts(service, tx),
+    isAlive: (rank) => service.host.isMember(rank),
+    returningRanks: absent.map(({ rank }) => rank),
+  };
 }
 
 async function begin(service: PoolService, successor: number, planIn: Planner): Promise<void> {

@@ -17,6 +17,8 @@ export interface SuccessionRequest {
 
 export interface SuccessionFacts extends RetirementFacts {
   readonly isAlive: (rank: number) => boolean;
+  /** The excluded ranks that the pool reintegrates automatically. */
+  readonly returningRanks: readonly number[];
 }
 
 /** `waiting` ends without a command, and `refused` does not. */
@@ -38,9 +40,10 @@ export function planSuccession(facts: SuccessionFacts, request: SuccessionReques
   const needy = request.force ? undefined : needyOf(facts, rank);
   if (needy) {
     const subject = `container ${needy.label ?? needy.uuid} of pool ${name} may have data only on rank ${rank}`;
-    if (needy.unclean === 'recovering' && facts.isAlive(rank))
+    if (needy.unclean === 'recovering' && facts.isAlive(rank) && facts.returningRanks.includes(rank))
       return { state: 'waiting', detail: `${subject}, which has to be reintegrated first` };
-    return { state: 'refused', detail: `${subject}: reintegrate that rank, or give the data up with --force` };
+    const remedy = `reintegrate it (dmg pool reintegrate --ranks=${rank} ${name}), or give the data up with --force`;
+    return { state: 'refused', detail: `${subject}: ${remedy}` };
   }
   const delay = delayOf(facts, rank);
   if (delay !== undefined) return { state: 'waiting', detail: delay };
