@@ -29,6 +29,7 @@ export class PoolMap {
   /** The rank that is being replaced, and the one that is being filled for that: see `pool_map_succession.ts`. */
   readonly #succession: { readonly rank: number; readonly successor: number } | undefined;
   readonly #surplus: readonly PoolDomain[];
+  readonly #novelty: PoolMap['novelty'];
   /** Targets whose place is not their id: those behind others that were added in between. */
   private readonly displaced = new Map<number, PoolTarget>();
   private readonly rankDomains = new Map<number, PoolDomain>();
@@ -47,6 +48,17 @@ export class PoolMap {
     const successor = domains.find(({ type, flags }) => type === ComponentType.RANK && flags === ComponentFlag.SUCCESSOR);
     this.#succession = successor && { rank: successor.rank, successor: successor.id };
     this.#surplus = domains.filter(isSurplus);
+    const isHidden = ({ type, status, failSeq, flags, version: since, parent }: PoolDomain): boolean =>
+      flags === ComponentFlag.WITHDRAWN ||
+      (type === ComponentType.RANK &&
+        status === ComponentStatus.UP &&
+        failSeq <= 1 &&
+        flags === 0 &&
+        (domains[parent]?.version ?? since) < since);
+    const isOut = ({ status, failSeq }: PoolTarget): boolean =>
+      status !== ComponentStatus.UPIN && status !== ComponentStatus.NEW && failSeq > 1;
+    if (domains.some(isHidden) && targets.some(isOut)) this.#novelty = 'hiddenRank';
+    else if (this.#surplus.length > 0) this.#novelty = successor ? 'replacing' : 'replaced';
     for (let start = 0; start < domains.length;) {
       const type = domains[start]?.type ?? 0;
       let end = start;
@@ -121,10 +133,12 @@ export class PoolMap {
     return this.#succession;
   }
 
-  /** `past` also after one that was reverted. */
-  get replacement(): 'running' | 'past' | undefined {
-    if (this.#surplus.length === 0) return undefined;
-    return this.#succession ? 'running' : 'past';
+  /**
+   * Why clients before 0.8.0 compute other layouts. `hiddenRank`: a target is out, and a rank is being added to an older domain, or that
+   * was reverted. `replacing`: there is a successor. `replaced`: there was one.
+   */
+  get novelty(): 'hiddenRank' | 'replacing' | 'replaced' | undefined {
+    return this.#novelty;
   }
 
   get root(): PoolDomain {

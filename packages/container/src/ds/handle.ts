@@ -18,7 +18,7 @@ export interface DsContHandle {
   /** Nothing is written to the pool for now (`reintegration:no_data_sync`). */
   readonly isPoolReadOnly: boolean;
   /** Of the map `poolMapVersion`. */
-  readonly replacement?: PoolMap['replacement'];
+  readonly novelty?: PoolMap['novelty'];
   /** Another handle's rewrite: this one reads its snapshot in place of the present, gets no leases and writes nothing. */
   readonly frozenBy?: Rewrite | undefined;
   readonly standing?: Standing;

@@ -33,7 +33,7 @@ export function requestHead(cont: DcCont, dtiClient: Uuid, oid: ObjectId, mapVer
     handle: cont.handle,
     container: cont.uuid,
     mapVersion,
-    flags: cont.pool.map.replacement ? parts.flags | ObjFlag.KNOWS_SUCCESSOR : parts.flags,
+    flags: cont.pool.map.novelty ? parts.flags | ObjFlag.KNOWS_LAYOUTS : parts.flags,
     dtiClient,
     dtiHlc: parts.dtiHlc,
     oid,

@@ -1,25 +1,20 @@
-import { CLASS_ID_RP_XSF, DaosError, objectIdClassId } from '@daos/common';
+import { CLASS_ID_RP_XSF, DaosError, objectIdClassId, type PoolMap } from '@daos/common';
 
 import { ObjFlag, type ObjHead } from '../rpc.js';
 
 /**
- * Clients before 0.8.0 do not send their writes to a successor. They also count surplus domains, and so look for a replica of an
- * RP_XSF object that does not exist.
+ * Clients before 0.8.0 count the targets of a hidden rank, and do not send their writes to a successor. They also count surplus domains,
+ * and so look for a replica of an RP_XSF object that does not exist.
  */
-export function checkKnowsSuccessor(
-  replacement: 'running' | 'past',
+export function checkKnowsLayouts(
+  novelty: PoolMap['novelty'],
   { flags, pool, oid }: Pick<ObjHead, 'flags' | 'pool' | 'oid'>,
   isWrite: boolean,
 ): void {
-  if ((flags & ObjFlag.KNOWS_SUCCESSOR) !== 0) return;
-  if (objectIdClassId(oid) === CLASS_ID_RP_XSF)
-    throw new DaosError(
-      'NOTSUPPORTED',
-      `pool ${pool} has replaced a rank, so clients before 0.8.0 cannot use its objects of class RP_XSF: upgrade this client`,
-    );
-  if (isWrite && replacement === 'running')
-    throw new DaosError(
-      'BUSY',
-      `pool ${pool} is read-only for clients before 0.8.0 while a rank is being replaced: wait, or upgrade this client`,
-    );
+  if ((flags & ObjFlag.KNOWS_LAYOUTS) !== 0) return;
+  const refusal = (der: 'BUSY' | 'NOTSUPPORTED', what: string): DaosError =>
+    new DaosError(der, `clients before 0.8.0 cannot ${what} pool ${pool}: ${der === 'BUSY' ? 'wait, or ' : ''}upgrade this client`);
+  if (novelty === 'hiddenRank') throw refusal('BUSY', 'place objects while a target is out and an extension is incomplete in');
+  if (objectIdClassId(oid) === CLASS_ID_RP_XSF) throw refusal('NOTSUPPORTED', 'use objects of class RP_XSF since a rank was replaced in');
+  if (isWrite && novelty === 'replacing') throw refusal('BUSY', 'write while a rank is being replaced in');
 }

@@ -9,7 +9,7 @@ import { RateLimit, type Maybe } from '@daos/gurt';
 import { DtxHandle, type KeyFlavours } from '@daos/vos';
 
 import { checkGroupOfRead } from './bound.js';
-import { checkKnowsSuccessor } from './earlier_clients.js';
+import { checkKnowsLayouts } from './earlier_clients.js';
 import { keyFlavours } from '../key_flavours.js';
 import { LeaseLevel, ObjFlag, type ObjAnswer, type ObjHead, type HeadIn } from '../rpc.js';
 import { OBJ_RELAY } from '../rpc/relay.js';
@@ -289,7 +289,7 @@ export class ObjTarget {
     if (head.mapVersion < handle.poolMapVersion) {
       throw new DaosError('STALE', `stale pool map version ${head.mapVersion}: this target has ${handle.poolMapVersion}`);
     }
-    if (handle.replacement && head.mapVersion === handle.poolMapVersion) checkKnowsSuccessor(handle.replacement, head, what === 'writing');
+    if (handle.novelty && head.mapVersion === handle.poolMapVersion) checkKnowsLayouts(handle.novelty, head, what === 'writing');
     if (!isAllowed) throw new DaosError('NO_PERM', `container ${head.container} is not open for ${what}`);
     if (handle.isRefused) {
       throw new DaosError(

@@ -20,8 +20,8 @@ export const ObjFlag = {
   CHECK_EXISTENCE: 1 << 12,
   /** The client has retried ten times or more. */
   MAYBE_STARVE: 1 << 15,
-  /** Not in DAOS: a rank is or was replaced in the client's pool map, and the client's layouts allow for that. */
-  KNOWS_SUCCESSOR: 1 << 17,
+  /** Not in DAOS: the client's pool map has a `novelty`, and the client's layouts allow for that. */
+  KNOWS_LAYOUTS: 1 << 17,
   /** Not in DAOS: the client keeps the bounds of arrays. Without `NOT_AFTER`, an epoch in the head is one at which the bound covered the dkey. */
   KEEPS_BOUNDS: 1 << 18,
   /** From a leader, not in DAOS: the transaction punches something, on any target. A quota lets it pass. */

@@ -291,7 +291,7 @@ export class PoolSystem {
     this.pools.set(pool, { ...known, map, record });
     this.searches.delete(pool);
     known.iv.update({ ...record, map });
-    await this.xs.onTargets(ChildOp.MAP_VERSION, { pool, mapVersion: record.mapVersion, replacement: map.replacement });
+    await this.xs.onTargets(ChildOp.MAP_VERSION, { pool, mapVersion: record.mapVersion, novelty: map.novelty });
     known.lease.mapAdopted(record.mapVersion);
     if (!known.record) this.fetchProps(pool, known.iv);
   }
@@ -332,7 +332,7 @@ export class PoolSystem {
     const withdrawn = this.storage.targets.filter((target) => this.storage.devices.isWithdrawn(target));
     await this.xs.onTargets(ChildOp.SUSPEND, pool, withdrawn);
     const map = record && PoolMap.decode(record.map, record.mapVersion);
-    await this.xs.onTargets(ChildOp.START, { pool, places, mapVersion: map?.version ?? 0, replacement: map?.replacement });
+    await this.xs.onTargets(ChildOp.START, { pool, places, mapVersion: map?.version ?? 0, novelty: map?.novelty });
     const iv = new PoolIv(
       this.xs,
       pool,

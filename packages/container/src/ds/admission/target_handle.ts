@@ -86,8 +86,8 @@ export class TargetHandle implements DsContHandle {
     return this.child.props.isReadOnly;
   }
 
-  get replacement(): DsContHandle['replacement'] {
-    return this.child.replacement;
+  get novelty(): DsContHandle['novelty'] {
+    return this.child.novelty;
   }
 
   get isRefused(): boolean {

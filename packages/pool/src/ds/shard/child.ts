@@ -54,7 +54,7 @@ export interface ChildDetachArgs {
 export interface MapVersionArgs {
   readonly pool: Uuid;
   readonly mapVersion: number;
-  readonly replacement?: PoolMap['replacement'];
+  readonly novelty?: PoolMap['novelty'];
 }
 
 export interface LeaseArgs {
@@ -258,10 +258,10 @@ export class PoolChildren {
     return this.shard(pool).query();
   }
 
-  setMapVersion({ pool, mapVersion, replacement }: MapVersionArgs): void {
+  setMapVersion({ pool, mapVersion, novelty }: MapVersionArgs): void {
     const shard = this.shards.get(pool);
     if (!shard || mapVersion <= shard.mapVersion) return;
-    shard.replacement = replacement;
+    shard.novelty = novelty;
     shard.setMapVersion(mapVersion);
     if (shard.isOpen) for (const hook of this.mapHooks) hook(pool);
   }

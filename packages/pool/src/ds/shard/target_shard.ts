@@ -37,7 +37,7 @@ export interface DsPoolChild {
   /** Version of the pool map that this target knows; 0 before it got one. */
   readonly mapVersion: number;
   /** In that map, a rank is being replaced. */
-  readonly replacement?: PoolMap['replacement'];
+  readonly novelty?: PoolMap['novelty'];
   /** A version that it already knew at a moment; 0 if it has no record of that time. */
   mapVersionAt?(epoch: Epoch): number;
   /** Never cached by callers: they may change at any time. Defaults until the leader has sent them. */
@@ -78,7 +78,7 @@ interface OpenShard {
 /** A pool's shard on one target, open or closed. Its state changes happen one after the other. */
 export class TargetShard {
   mapVersion = 0;
-  replacement: PoolMap['replacement'];
+  novelty: PoolMap['novelty'];
   props = poolTargetProps([]);
   readonly lease: TargetLease;
   /** Undefined before the start and while the shard is suspended. */
@@ -368,8 +368,8 @@ function childOf(shard: TargetShard, parts: Pick<DsPoolChild, 'uuid' | 'vos' | '
     get mapVersion() {
       return shard.mapVersion;
     },
-    get replacement() {
-      return shard.replacement;
+    get novelty() {
+      return shard.novelty;
     },
     get props() {
       return shard.props;
