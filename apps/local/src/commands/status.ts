@@ -68,7 +68,8 @@ export function nextCommand(folder: SystemFolder, status: Status): string | null
   const isWaiting = isOnDisks && (status.state === 'starting' || disks?.some(({ state }) => state !== 'ok'));
   // The pools' other advice is meant for clusters: here, servers have no units, and disks have their own commands.
   const advised = isOnDisks ? /^(dmg (pool (scrub|reintegrate|rebuild|query)|system accept-rollback)|daos container) / : /^(dmg|daos) /;
-  const advice = problems.find(({ command }) => advised.test(`${command} `));
+  const usable = problems.filter(({ command }) => advised.test(`${command} `));
+  const advice = usable.find(({ text }) => !text.startsWith('warning')) ?? usable[0];
   if (advice) return advice.command.replace(/^dmg\b/, () => dmg);
   if (isWaiting) return `daos_local status ${dir}  # again, until the disks have caught up`;
   if ([pool, ...Object.values(others)].some((each) => each && 'error' in each)) return `${dmg} system query --verbose`;

@@ -46,8 +46,8 @@ export class DiskServers {
   presentRanks: readonly number[] | undefined;
   private readonly runs = new Map<number, Run>();
   private readonly retries = new Map<number, { readonly atMs: number; readonly pauseMs: number }>();
-  /** Disks that the servers have not readmitted. They are tried again at the next start. */
-  readonly refused = new Set<number>();
+  /** Disks that the servers cannot use. They are tried again at the next start. */
+  private readonly refused = new Set<number>();
   /** Storage that was created later is a copy, which may still be incomplete. */
   private readonly seenMs = new Map<number, number>();
   private readonly openedMs = Date.now();
@@ -181,6 +181,11 @@ export class DiskServers {
     this.retryLater(slot);
     await within(PATIENCE_MS, this.host.kill(slot), undefined);
     await this.set.save();
+  }
+
+  refuse(slot: number, problem: string): Promise<void> {
+    this.refused.add(slot);
+    return this.drop(slot, problem);
   }
 
   private retryLater(slot: number): void {

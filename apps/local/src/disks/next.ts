@@ -18,12 +18,23 @@ export interface Situation {
   /** A container may have data only on a disk that is out. */
   readonly lacksData: boolean;
   readonly lostPools: readonly string[];
+  /** The management service cannot go on with a replacement. */
+  readonly isBlocked: boolean;
   /** What followed from the servers' last report on these disks. */
   readonly verdict: string | undefined;
 }
 
 /** Null leaves it to the advice of the pools. */
-export function nextCommand({ record, disks, isStarted, isServing, lacksData, lostPools: [lostPool], verdict }: Situation): string | null {
+export function nextCommand({
+  record,
+  disks,
+  isStarted,
+  isServing,
+  lacksData,
+  isBlocked,
+  lostPools: [lostPool],
+  verdict,
+}: Situation): string | null {
   const { dir, membership, places } = record;
   const staying = disks.filter(({ successor }) => successor === undefined);
   const broken = staying.filter(({ problem }) => problem !== undefined);
@@ -47,7 +58,7 @@ export function nextCommand({ record, disks, isStarted, isServing, lacksData, lo
       return member !== undefined && isUnfinished(member) && member[wanted] !== undefined;
     };
   const disk = staying.find(isChanging('replaces')) ?? broken[0] ?? staying.find(isChanging('isAdded'));
-  if (!disk) return null;
+  if (!disk || (isBlocked && lacksData && disks.every(({ problem }) => problem === undefined))) return null;
   const isReady = disk.problem === undefined || disk.isReusable;
   const remarks = [
     ...(isReady || !places[disk.slot] ? [] : ['after mounting a new disk there']),

@@ -95,6 +95,9 @@ export class Quorum {
     const report = await systemRecover(ranks.client, { dryRun: true }, REPORT).catch(() => undefined);
     if (report?.obstacle === '') servers.presentRanks = report.presentRanks;
     if (!report || report.lostRanks.some((rank) => servers.running.some((slot) => set.member(slot).rank === rank))) return 'unknown';
+    const outdated = servers.running.filter((slot) => report.outdatedRanks.includes(set.member(slot).rank ?? -1));
+    for (const slot of outdated) await servers.refuse(slot, 'it is an old copy, which lacks later writes');
+    if (outdated.length > 0) return 'unknown';
     const isHarmless = report.lostRanks.length === 0 && report.losses.length === 0;
     const mayResume = report.obstacle === '' && (isHarmless || (resumes && (acceptsLoss || !report.needsForce)));
     if (report.hasQuorum ? report.returningRanks.length > 0 : mayResume) {
@@ -184,8 +187,7 @@ export class Quorum {
     const [member] = await ranks.peek([slot]);
     if (!member) return;
     if (member.state !== 'adminexcluded') return set.update(slot, { ...set.member(slot), state: 'active' });
-    servers.refused.add(slot);
-    await servers.drop(slot, 'it is outdated, because the system was resumed without it');
+    await servers.refuse(slot, 'it is outdated, because the system was resumed without it');
   }
 
   /** A crash between a resume and its labels leaves disks that the servers have given up, and that the labels do not call lost. */

@@ -104,7 +104,16 @@ export async function diskReport(
   return {
     disks: disks.map(({ slot: _slot, isReusable: _isReusable, ...status }) => status),
     failures_tolerated: shared.length > 0 ? 0 : toleranceOf(record, all, running?.pools),
-    next: nextCommand({ record, disks, isStarted, isServing: running !== undefined, lacksData, lostPools, verdict: verdict?.next }),
+    next: nextCommand({
+      record,
+      disks,
+      isStarted,
+      isServing: running !== undefined,
+      lacksData,
+      lostPools,
+      isBlocked: change?.state === 'blocked',
+      verdict: verdict?.next,
+    }),
     ...(notes.length > 0 && { notes: notes.map((text) => inDiskTerms(text, record)) }),
   };
 }

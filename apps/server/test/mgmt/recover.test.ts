@@ -71,7 +71,10 @@ describe('the database of a recovery', () => {
     expect(planDatabase([damaged, survivor(1)])).toMatchObject({ hasQuorum: false, address: 'h:1' });
     expect(planDatabase([damaged])).toEqual({ obstacle: expect.stringContaining('no surviving server has a readable copy') });
     const restored = survivor(0, undefined, { state: 'rolledBack' });
-    expect(planDatabase([restored, survivor(1)])).toMatchObject({ hasQuorum: false, address: 'h:1' });
+    expect(planDatabase([restored, survivor(1)])).toEqual({
+      obstacle: expect.stringContaining('stop the outdated h:0'),
+      outdated: ['h:0'],
+    });
     const all = [restored, survivor(1), survivor(2, undefined, { state: 'rolledBack' })];
     expect(planDatabase(all)).toEqual({ obstacle: expect.stringContaining('accept-rollback') });
   });

@@ -12,7 +12,7 @@ export interface KeptCopy {
   readonly hasQuorum: boolean;
 }
 
-export type DatabasePlan = KeptCopy | { readonly obstacle: string };
+export type DatabasePlan = KeptCopy | { readonly obstacle: string; readonly outdated?: readonly string[] };
 
 const ROLLED_BACK = 'copies of the system database have gone back in time: start all servers, and run `dmg system accept-rollback`';
 const NO_COPY =
@@ -39,9 +39,12 @@ export function planDatabase(survivors: readonly Survivor[]): DatabasePlan {
   const [recent] = sound;
   if (!recent) return { obstacle: copies.length > 0 ? ROLLED_BACK : NO_COPY };
   const hasQuorum = isMajority(sound, recent);
-  // Accepting a rollback needs every voter. Without one, the copies that have gone back are as good as lost.
-  const areAllPresent = recent.voters.every((voter) => copies.some(({ replica }) => replica === voter));
-  if (!hasQuorum && areAllPresent) return { obstacle: ROLLED_BACK };
+  const outdated = copies.filter((copy) => !sound.includes(copy)).map(({ address }) => address);
+  if (!hasQuorum && outdated.length > 0) {
+    // Accepting a rollback needs every voter.
+    if (recent.voters.every((voter) => copies.some(({ replica }) => replica === voter))) return { obstacle: ROLLED_BACK };
+    return { obstacle: `${ROLLED_BACK}; if some are lost for good, stop the outdated ${outdated.join(', ')} too`, outdated };
+  }
   // The copies were read at different moments, so a follower can seem to be ahead of its leader.
   const leader = hasQuorum ? sound.find(({ hello, lastTerm }) => hello.isLeader && lastTerm >= recent.lastTerm) : undefined;
   const { address, hello, system } = leader ?? recent;

@@ -30,7 +30,9 @@ export async function recoverSystem(tools: RecoveryTools, { dryRun, force }: Sys
   if ('obstacle' in database) {
     requireSystem(survivors);
     requireStarted(survivors);
+    const outdated = survivors.filter(({ address }) => database.outdated?.includes(address));
     const report = SystemRecoverResp.fromPartial({
+      outdatedRanks: outdated.flatMap(({ engines }) => engines.map(({ rank }) => rank)),
       obstacle: database.obstacle,
       problems: databaseProblems(survivors),
       isDatabaseStalled: true,

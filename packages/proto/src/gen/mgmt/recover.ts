@@ -39,6 +39,8 @@ export interface SystemRecoverResp {
   presentRanks: number[];
   /** Pools that an earlier recovery has lost entirely. They are kept for ranks that return. */
   lostPools: string[];
+  /** With an obstacle: the others can be resumed from once the servers of these ranks, which have gone back in time, are stopped. */
+  outdatedRanks: number[];
 }
 
 /** A surviving server whose copy of the system database or of a pool service is unreadable. */
@@ -175,6 +177,7 @@ function createBaseSystemRecoverResp(): SystemRecoverResp {
     stalledPools: [],
     presentRanks: [],
     lostPools: [],
+    outdatedRanks: [],
   };
 }
 
@@ -224,6 +227,13 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     }
     for (const v of message.lostPools) {
       writer.uint32(90).string(v!);
+    }
+    if (message.outdatedRanks.length !== 0) {
+      writer.uint32(98).fork();
+      for (const v of message.outdatedRanks) {
+        writer.uint32(v);
+      }
+      writer.join();
     }
     return writer;
   },
@@ -359,6 +369,24 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
             message.lostPools.push(reader.string());
             continue;
           }
+          case 12: {
+            if (tag === 96) {
+              message.outdatedRanks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 98) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.outdatedRanks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -387,6 +415,7 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     message.stalledPools = object.stalledPools?.map((e) => e) || [];
     message.presentRanks = object.presentRanks?.map((e) => e) || [];
     message.lostPools = object.lostPools?.map((e) => e) || [];
+    message.outdatedRanks = object.outdatedRanks?.map((e) => e) || [];
     return message;
   },
 };
