@@ -104,6 +104,21 @@ it('backs off from aborts that fail, however many new ones fail meanwhile, and c
   await leader.dtx.close();
 });
 
+it('does not commit what a target without a vote has refused, when the first abort has failed', async () => {
+  const clock = new ManualClock();
+  const leader = new Leader(clock);
+  // Rank 2 is being filled. It and rank 1 have the map in which that has ended, and refuse the orders of the leader.
+  leader.excluded.add(2);
+  leader.deaf.add(1);
+  await expect(leader.write(1n, {}, (rank) => (rank === 2 ? 'STALE' : undefined))).rejects.toThrow('DER_INPROGRESS');
+  leader.deaf.clear();
+  leader.standing = DtxStanding.PREPARED;
+  clock.advance(1000);
+  await new Promise(setImmediate);
+  expect([leader.shard.openCount, leader.shard.read('key'), leader.told.includes('commit 1')]).toEqual([0, undefined, false]);
+  await leader.dtx.close();
+});
+
 describe('a modification of several copies', () => {
   let leader: Leader;
   beforeEach(() => {
@@ -301,7 +316,7 @@ describe('a participant', () => {
       make: () => Promise.resolve(),
     });
     await expect(late).rejects.toMatchObject({ der: 'STALE' });
-    expect(await dtx.check(PLACE, [{ id, epoch: 10n }], 4)).toEqual([DtxStanding.UNDECIDED]);
+    for (const version of [2, 4]) expect(await dtx.check(PLACE, [{ id, epoch: 10n }], version)).toEqual([DtxStanding.UNDECIDED]);
     expect(
       await dtx.check(
         PLACE,

@@ -5,7 +5,7 @@ import { dtxIdText, type DtxId } from '@daos/vos';
 import { DtxCalls } from './calls.js';
 import { DtxCommitter } from './committer.js';
 import { DtxDecider } from './resync/decider.js';
-import { DtxStanding, isAbsent, type DtxHost, type DtxPlace, type DtxShard, type DtxTry } from './host.js';
+import { DtxStanding, type DtxHost, type DtxPlace, type DtxShard, type DtxTry } from './host.js';
 import { dtxKnown, dtxStanding, type DtxKnown } from './known.js';
 import { DtxLeader } from './leader.js';
 import { checkMapVersion, mapVersionComes } from './map_version.js';
@@ -80,8 +80,9 @@ export class Dtx {
     // somebody waits for it, and it may be for this target to decide it
     if (standings.includes(DtxStanding.PREPARED)) this.resync.hurry(place);
     if (version >= this.host.mapVersion(place)) return standings;
-    // Since the sender's map, this target may have been excluded and emptied: then it has prepared what it does not know.
-    return standings.map((standing) => (isAbsent(standing) ? DtxStanding.UNDECIDED : standing));
+    // Since the sender's map, this target may have been excluded and emptied: then it has prepared what it does not know. And a target
+    // that the sender does not ask may have got a vote.
+    return standings.map((standing) => (standing === DtxStanding.COMMITTED ? standing : DtxStanding.UNDECIDED));
   }
 
   /** What this target durably knows of a transaction, for its client. */

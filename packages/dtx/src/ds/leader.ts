@@ -112,11 +112,16 @@ export class DtxLeader {
     // An abort must not overtake a prepare request, so all are awaited, also after the first error.
     const errors: unknown[] = [];
     const votes = [durable, ...others.map((to) => this.prepareOn(to, transaction, { epoch, isResent }))];
-    await Promise.all(votes.map((vote) => vote.catch((error: unknown) => errors.push(error))));
+    const failed: DtxParticipant[] = [];
+    const onError = (index: number, error: unknown): void => {
+      errors.push(error);
+      failed.push(participants[index] as DtxParticipant);
+    };
+    await Promise.all(votes.map((vote, index) => vote.catch((error: unknown) => onError(index, error))));
     const isReadOnly = modificationCount === 0;
     if (errors.length > 0) {
       const error = errorToReport(errors);
-      if (!isReadOnly) await this.abort(transaction, epoch, error);
+      if (!isReadOnly) await this.abort(transaction, epoch, error, failed);
       throw error;
     }
     if (isReadOnly) return epoch;
@@ -141,9 +146,15 @@ export class DtxLeader {
   }
 
   /** Aborts a try on all participants. Unless all confirm that, it throws an error that makes the client resend the transaction. */
-  private async abort({ id, place, participants }: DtxTransaction, epoch: Epoch, cause: unknown): Promise<void> {
+  private async abort(
+    { id, place, participants }: DtxTransaction,
+    epoch: Epoch,
+    cause: unknown,
+    failed: readonly DtxParticipant[],
+  ): Promise<void> {
     if (await takeBack(this.host, this.calls, place, { id, epoch }, othersOf(participants))) return;
-    this.resync.retry(place);
+    const haveVotes = (await this.host.inService(place, failed)).length === failed.length;
+    this.resync.retry(place, haveVotes ? undefined : { id, epoch });
     if (isDaosError(cause, 'TIMEDOUT')) throw cause;
     throw new DaosError('INPROGRESS', `transaction ${dtxIdText(id)} is not yet aborted on all participants`, { cause });
   }

@@ -1,4 +1,4 @@
-import { isDaosError } from '@daos/common';
+import { isDaosError, type Epoch } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
 
 import { DTX_IDS_MAX } from '../../rpc.js';
@@ -11,6 +11,7 @@ import { abortHere, takeBack } from '../take_back.js';
 import type { DtxUnderWay } from '../under_way.js';
 
 const log = getLogger('dtx');
+const REFUSED_MAX = 65_536;
 
 /** What targets know of one try, by `targetNo`. */
 type Standings = ReadonlyMap<number, DtxStanding>;
@@ -31,12 +32,22 @@ interface Led extends DecidedDtx, DtxTry {
  * A rebuild copies such a transaction as it is, and its destinations learn the outcome (`learn`).
  */
 export class DtxDecider {
+  /** Epochs of tries of this leader that have failed on a participant without a vote, such as one that is being filled. */
+  private readonly refused = new Set<Epoch>();
+
   constructor(
     private readonly host: DtxHost,
     private readonly calls: DtxCalls,
     private readonly underWay: DtxUnderWay,
     private readonly committer: DtxCommitter,
   ) {}
+
+  noteRefused({ epoch }: DtxTry): void {
+    this.refused.add(epoch);
+    // Tries that others have decided stay in the set.
+    const [oldest = epoch] = this.refused;
+    if (this.refused.size > REFUSED_MAX) this.refused.delete(oldest);
+  }
 
   /** Decides those that can be decided now. Returns those for which it has needed excluded participants. */
   async decide(place: DtxPlace, open: readonly OpenDtx[]): Promise<OpenDtx[]> {
@@ -108,12 +119,14 @@ export class DtxDecider {
           'every participant with a vote is asked',
         );
         assert(this.underWay.has(one.id), 'operations on one transaction are serialized');
-        const isPrepared = isDurable && known.every((standing) => standing === DtxStanding.PREPARED);
+        const isRefused = this.refused.has(one.epoch);
+        const isPrepared = isDurable && !isRefused && known.every((standing) => standing === DtxStanding.PREPARED);
         // One that was refilled may not know a transaction that a silent one has committed.
         const wasRefused = members.some((member) => member.since <= (one.dtx.version ?? -1) && isAbsent(votes?.get(targetNo(member))));
         const mayAbort = one.missed.length === 0 || wasRefused || !known.includes(DtxStanding.UNDECIDED);
         if (one.dtx.isCommitted || isPrepared || known.includes(DtxStanding.COMMITTED)) counting.push(one);
-        else if (mayAbort && known.some(isAbsent)) ending.push(takeBack(this.host, this.calls, place, one, one.others));
+        else if (mayAbort && (known.some(isAbsent) || (isRefused && !known.includes(DtxStanding.UNDECIDED))))
+          ending.push(takeBack(this.host, this.calls, place, one, one.others));
       }
       await Promise.all([...ending, this.commit(place, counting, isDurable)]);
     } finally {

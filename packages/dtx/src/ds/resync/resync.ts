@@ -91,8 +91,12 @@ export class DtxResync {
     else this.schedule(known, 0);
   }
 
-  /** As `hurry`, unless passes are failing already: each repeats all undecided transactions, so their backoff has to hold. */
-  retry(place: DtxPlace): void {
+  /**
+   * As `hurry`, unless passes are failing already: each repeats all undecided transactions, so their backoff has to hold. `refused`: a try
+   * that has failed on a participant without a vote.
+   */
+  retry(place: DtxPlace, refused?: DtxTry): void {
+    if (refused) this.decider.noteRefused(refused);
     const known = this.watched.get(place);
     if (known?.isBackingOff) known.isFresh = true;
     else this.hurry(place);
