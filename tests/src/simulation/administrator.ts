@@ -1,12 +1,13 @@
 import { DaosError, PoolProp, isDaosError } from '@daos/common';
 import { MgmtMethod } from '@daos/drpc';
-import { ScrubAction } from '@daos/pool/internal';
+import { ReplaceAction, ScrubAction } from '@daos/pool/internal';
 import { PoolQueryBit } from '@daos/pool/rpc';
 import type { MessageType } from '@daos/proto';
 import { DevManageResp, DevReplaceReq, NvmeDevState, SmdDevReq, SmdDevResp } from '@daos/proto/ctl/smd';
 import { PoolCreateReq, PoolCreateResp, PoolDrainReq, PoolEvictReq, PoolExcludeReq, PoolExtendReq } from '@daos/proto/mgmt/pool';
 import { PoolQueryReq, PoolQueryResp, PoolRebuildStartReq, PoolRebuildStopReq, PoolReintReq } from '@daos/proto/mgmt/pool';
 import { PoolRebuildStatus_State, PoolScrubReq, PoolScrubResp, PoolUpgradeReq } from '@daos/proto/mgmt/pool';
+import { PoolReplaceReq, PoolReplaceResp } from '@daos/proto/mgmt/replace';
 import { DaosResp } from '@daos/proto/mgmt/svc';
 import { InvariantError } from '@daos/simulation';
 
@@ -16,6 +17,7 @@ import { POOL_UUID, USER } from './control_plane.js';
 const IS_LOST = 'is unclean: all failed ranks are back';
 const PLAIN_IS_LOST = `container plain ${IS_LOST}`;
 const POLL_MS = 2000;
+const REPLACE_POLL_MS = 50;
 const CALL_MS_MAX = 70_000;
 /** After the last fault. It covers a rebuild that was held back, and the reintegration of one rank after another. */
 const RECOVERY_MS_MAX = 400_000;
@@ -82,6 +84,17 @@ export class Administrator {
   async extend(rank: number): Promise<void> {
     this.mayHaveLostPlainData ||= this.cluster.settings.overlaps;
     await this.attempt(MgmtMethod.POOL_EXTEND, PoolExtendReq, { ranks: [rank], faultDomains: faultDomainsOf([rank]) });
+  }
+
+  /** As the management service, up to the moment at which it stops the old engine. */
+  async replace(rank: number, successor: number): Promise<void> {
+    this.pendingCommands++;
+    for (let state = ''; state !== 'done'; await this.sleep(REPLACE_POLL_MS)) {
+      const action = state === 'ready' ? { action: ReplaceAction.BEGIN } : { action: ReplaceAction.ADVANCE, tierBytes: [] };
+      const reply = this.call(MgmtMethod.POOL_REPLACE, PoolReplaceReq, { ranks: [rank], successor, ...action }, PoolReplaceResp);
+      state = await reply.then((status) => status.state, String);
+    }
+    this.pendingCommands--;
   }
 
   /** Nothing excuses its failure. */

@@ -40,6 +40,10 @@ export const CASES: Readonly<Record<string, DirectedCase>> = {
     { at: 1000, kind: 'crash', args: on(1, 45_000) },
     ...BURSTS.slice(2, 3),
   ]),
+  replacement: directed({ hasSpare: true, workloads: ['pairs', 'privateObjects', 'lists', 'files'] }, [
+    custom('replace', 1, 60_000, 500),
+    ...BURSTS.slice(0, 12).map(({ at }) => custom('idle', 0, 500, at)),
+  ]),
   abortedWrites: directed({ workloads: ['overtaking'] }, BURSTS),
   wideFile: directed({ workloads: ['growth'], hasWideFile: true }, BURSTS.slice(0, 6)),
   quota: directed({ workloads: ['batches'], targets: 2 }, [...BURSTS, custom('kill', 1, 3000, 5000)]),

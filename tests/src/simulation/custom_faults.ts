@@ -51,6 +51,14 @@ export function defineFaults(cluster: Cluster, admin: Administrator, fillPool: (
     });
   }
   define('extend', () => void (settings.hasSpare && admin.extend(settings.ranks)));
+  define('replace', (host, forMs) => {
+    void admin.replace(host.id, settings.ranks).then(() => {
+      host.kill();
+      simulation.after(forMs, () => host.release());
+    });
+    return undefined;
+  });
+  define('idle', () => undefined);
   define('oldImage', (host, forMs) => {
     const restore = imageOf(host);
     simulation.after(IMAGE_AGE_MS_MIN + forMs, () => {

@@ -41,7 +41,7 @@ const RESTART_MS_MAX = 3000;
 /** A server that is away for half a minute is rebuilt elsewhere. */
 const INSTALL_MS_MAX = 60_000;
 /** The faults with which a server has to keep serving reads. */
-const HARMLESS = ['slow', 'clockJump', 'extend', 'fullPool', 'fullDisk', 'poolUpgrade'];
+const HARMLESS = ['slow', 'clockJump', 'extend', 'idle', 'fullPool', 'fullDisk', 'poolUpgrade'];
 
 /** The faults of a seed. `secondsMax` bounds how long each lasts; by default a few seeds get faults of minutes. */
 export function faultsOf(seed: number, secondsMax?: number): Fault[] {
