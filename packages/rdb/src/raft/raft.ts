@@ -354,6 +354,9 @@ export class Raft {
 
   private onPresence(presence: Presence, nowMs: number): void {
     const { rollCall } = this;
+    // It may not have accepted requests yet when the election began.
+    if (this.current === 'candidate' && this.election === 'unanimous' && !this.votes.has(presence.from))
+      return this.askForVotes(false, this.replies, presence.from);
     if (!rollCall || !this.members.includes(presence.from)) return;
     if (presence.term > this.hard.term) this.follow(presence.term, undefined, nowMs);
     this.messages.push(...rollCall.hear(presence, this.hard.term, nowMs));
@@ -372,11 +375,11 @@ export class Raft {
     this.askForVotes(false, this.replies);
   }
 
-  private askForVotes(isPre: boolean, out: RaftMessage[]): void {
+  private askForVotes(isPre: boolean, out: RaftMessage[], only?: RaftId): void {
     const { lastIndex, lastTerm } = this.log;
     const term = this.hard.term + (isPre ? 1 : 0);
     for (const to of this.members) {
-      if (to === this.id) continue;
+      if (to === this.id || (only !== undefined && to !== only)) continue;
       out.push({ kind: 'vote', from: this.id, to, term, isPre, isTransfer: this.election !== 'ordinary', lastIndex, lastTerm });
     }
   }

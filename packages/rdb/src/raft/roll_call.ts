@@ -11,7 +11,8 @@ const FIRST_PAUSE_PART = 1 / 8;
  * 1. A restarted replica may have promised a leader to elect no other. While that promise lasts and it has heard no leader, it
  *    announces its presence to all members, repeatedly.
  * 2. A member without a leader replies to the announcement of a better candidate: one with a later log, or with a higher ticket.
- * 3. The member that outranks all others starts a unanimous election, in which promises do not count.
+ * 3. The member that outranks all others starts a unanimous election, in which promises do not count. It asks a member again
+ *    that goes on announcing itself.
  *
  * Announcements only choose the candidate and the moment. Safety rests on the election: a leader steps down before it votes, so no member
  * holds a lease once all have voted. If a member is absent, the promises are waited out as usual.
