@@ -24,6 +24,8 @@ const ASK_AFTER_MS = 4_000;
 const ASK_EVERY_MS = 1_000;
 const TELL_AFTER_MS = 8_000;
 const REPORT = { timeoutMs: 10_000, failOnUnavailable: true };
+const ENDANGERED =
+  'it has data that --accept-loss gave up. Before you replace it, copy that from a start of the lost disks with another --dir';
 const RECOVERY = { timeoutMs: 900_000 };
 
 export interface Consent {
@@ -95,9 +97,11 @@ export class Quorum {
     const report = await systemRecover(ranks.client, { dryRun: true }, REPORT).catch(() => undefined);
     if (report?.obstacle === '') servers.presentRanks = report.presentRanks;
     if (!report || report.lostRanks.some((rank) => servers.running.some((slot) => set.member(slot).rank === rank))) return 'unknown';
-    const outdated = servers.running.filter((slot) => report.outdatedRanks.includes(set.member(slot).rank ?? -1));
+    const slotsOf = (some: readonly number[]): number[] => servers.running.filter((slot) => some.includes(set.member(slot).rank ?? -1));
+    const [outdated, endangered] = [slotsOf(report.outdatedRanks), slotsOf(report.endangeredRanks)];
     for (const slot of outdated) await servers.refuse(slot, 'it is an old copy, which lacks later writes');
-    if (outdated.length > 0) return 'unknown';
+    for (const slot of endangered) await servers.refuse(slot, ENDANGERED);
+    if (outdated.length + endangered.length > 0) return 'unknown';
     const isHarmless = report.lostRanks.length === 0 && report.losses.length === 0;
     const mayResume = report.obstacle === '' && (isHarmless || (resumes && (acceptsLoss || !report.needsForce)));
     if (report.hasQuorum ? report.returningRanks.length > 0 : mayResume) {
@@ -145,7 +149,8 @@ export class Quorum {
     set.verdict = {
       text,
       next: next ?? `daos_local status --dir ${shellWord(set.dir)}  # after mounting the missing disks`,
-      out: [...set.problems.keys()].sort((a, b) => a - b),
+      // `status` cannot tell a refused disk from an intact one.
+      out: [...set.problems.keys()].filter((slot) => !this.servers.refused.has(slot)).sort((a, b) => a - b),
     };
     return set.save();
   }

@@ -92,7 +92,9 @@ export async function diskReport(
   const disks = all.filter(({ slot, successor }) => successor === undefined || record.places[slot]);
   const shared = deviceWarnings(record, (slot) => all.some((disk) => disk.slot === slot && disk.problem === undefined));
   const out = all.filter(({ problem }) => problem !== undefined).map(({ slot }) => slot);
-  const verdict = record.verdict?.out.join() === out.join() ? record.verdict : undefined;
+  const verdict = (running ? record.verdict?.out.every((slot) => out.includes(slot)) : record.verdict?.out.join() === out.join())
+    ? record.verdict
+    : undefined;
   const lacksData = pools.some(({ health }) => health?.containers.some(({ failures }) => failures < 0));
   const lostPools = running ? await lostPoolsOf(running) : [];
   const notes = [

@@ -124,6 +124,22 @@ describe('the plan of a recovery', () => {
     expect(back.record).toMatchObject({ lostPools: [], run: { readmitted: [0], checks: [TANK.uuid], parked: [2] } });
   });
 
+  it('needs force again to readmit a rank with which it has given up data with redundancy', () => {
+    const { givenUp } = plan([survivor(2, stored(1))]).record!;
+    const excluded = { state: 'AdminExcluded' } as const;
+    const state = system({ record: { givenUp, lostPools: [] }, members: { 0: excluded, 1: excluded } });
+    const { report } = plan(
+      RANKS.map((rank) => survivor(rank, stored(1))),
+      state,
+    );
+    expect(report).toMatchObject({
+      hasQuorum: true,
+      needsForce: true,
+      endangeredRanks: [0, 1],
+      losses: [expect.stringContaining('deletes')],
+    });
+  });
+
   it('readmits a rank that it has given up, but not one that an administrator has excluded since', () => {
     const all = RANKS.map((rank) => survivor(rank, stored(1)));
     const state = (incarnation: string) => system({ record: GIVEN_UP, members: { 0: { state: 'AdminExcluded', incarnation } } });

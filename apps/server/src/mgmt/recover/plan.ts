@@ -86,7 +86,12 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
   const poolProblems = outlooks.flatMap(({ problems }) =>
     problems.map((one) => ({ ...one, address: present.get(one.rank)?.address ?? '' })),
   );
+  const losesData = givesUp.length > 0 && pools.some((pool) => pool.exceedsRedundancy);
+  const isEndangered = (member: Member): boolean =>
+    givenUpEntry(before, member)?.hasLostData === true && !before.run?.readmitted.includes(member.rank);
+  const endangered = ranksOf(here.filter((member) => returning.includes(member.rank) && isEndangered(member)));
   const report = SystemRecoverResp.fromPartial({
+    endangeredRanks: endangered,
     hasQuorum: !lacksQuorum && before.run === undefined,
     isDatabaseStalled: !hasDatabase || before.run !== undefined,
     stalledPools: stalled.map(({ record }) => record.label || record.uuid),
@@ -95,11 +100,16 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
     lostRanks: [...run.lost],
     returningRanks: returning,
     problems: [...databaseProblems(facts.survivors), ...poolProblems],
-    losses: lacksQuorum ? [...[...newlyLost, ...pools].flatMap(({ losses }) => losses), ...unlistedPools(facts, present)] : [],
-    needsForce: lacksQuorum && (newlyLost.length > 0 || (givesUp.length > 0 && pools.some((pool) => pool.exceedsRedundancy))),
+    losses: [
+      ...(lacksQuorum ? [...[...newlyLost, ...pools].flatMap(({ losses }) => losses), ...unlistedPools(facts, present)] : []),
+      ...(endangered.length > 0
+        ? [`readmitting ${ranksText(endangered)} deletes the replicas of the objects that were given up with it`]
+        : []),
+    ],
+    needsForce: endangered.length > 0 || (lacksQuorum && (newlyLost.length > 0 || losesData)),
     obstacle,
   });
-  const record = { givenUp: givenUpAfter(before, system.members, run), lostPools: uuidsOf(lostPools), run };
+  const record = { givenUp: givenUpAfter(before, system.members, run, losesData ? givesUp : []), lostPools: uuidsOf(lostPools), run };
   const addresses = new Map([...present].map(([rank, { address }]) => [rank, address]));
   return { report, record: isDue && obstacle === '' ? record : undefined, addresses };
 }
@@ -156,7 +166,12 @@ function planRun(earlier: RecoveryRun, { present, absent, givesUp, returning, re
 }
 
 /** In the order in which they were given up. */
-function givenUpAfter(before: RecoveryRecord, members: readonly Member[], { lost, exclusions }: RecoveryRun): GivenUp[] {
+function givenUpAfter(
+  before: RecoveryRecord,
+  members: readonly Member[],
+  { lost, exclusions }: RecoveryRun,
+  withData: readonly number[],
+): GivenUp[] {
   const age = ({ uuid }: Member): number => before.givenUp.toReversed().findIndex((entry) => entry.uuid === uuid);
   return members
     .toSorted((a, b) => age(b) - age(a))
@@ -165,7 +180,8 @@ function givenUpAfter(before: RecoveryRecord, members: readonly Member[], { lost
       const entry = givenUpEntry(before, member);
       if (!entry && !lost.includes(rank)) return [];
       const pools = exclusions.filter((exclusion) => exclusion.rank === rank).map(({ pool }) => pool);
-      return { uuid, incarnation, pools: union(entry?.pools ?? [], pools) };
+      const hasLostData = entry?.hasLostData ?? withData.includes(rank);
+      return { uuid, incarnation, pools: union(entry?.pools ?? [], pools), ...(hasLostData && { hasLostData }) };
     });
 }
 

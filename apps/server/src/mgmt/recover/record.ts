@@ -14,6 +14,8 @@ export interface GivenUp {
   readonly incarnation: string;
   /** The pools that it was excluded from. Those that had excluded it before decide on its return themselves. */
   readonly pools: readonly Uuid[];
+  /** Data with redundancy was given up with it. */
+  readonly hasLostData?: true;
 }
 
 /** What an unfinished recovery has to do. Every step can be repeated. */

@@ -27,7 +27,7 @@ export interface SystemRecoverResp {
   problems: SystemRecoverResp_Problem[];
   /** Sentences that say what is lost, per pool. */
   losses: string[];
-  /** Data with redundancy, or a whole pool, is lost. */
+  /** Data with redundancy, or a whole pool, is lost, also by a readmission. */
   needsForce: boolean;
   /** Why these survivors cannot be resumed from; empty if they can. */
   obstacle: string;
@@ -41,6 +41,8 @@ export interface SystemRecoverResp {
   lostPools: string[];
   /** With an obstacle: the others can be resumed from once the servers of these ranks, which have gone back in time, are stopped. */
   outdatedRanks: number[];
+  /** Returning ranks that may have the only replicas of objects that a recovery has given up. Their readmission deletes those. */
+  endangeredRanks: number[];
 }
 
 /** A surviving server whose copy of the system database or of a pool service is unreadable. */
@@ -178,6 +180,7 @@ function createBaseSystemRecoverResp(): SystemRecoverResp {
     presentRanks: [],
     lostPools: [],
     outdatedRanks: [],
+    endangeredRanks: [],
   };
 }
 
@@ -231,6 +234,13 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     if (message.outdatedRanks.length !== 0) {
       writer.uint32(98).fork();
       for (const v of message.outdatedRanks) {
+        writer.uint32(v);
+      }
+      writer.join();
+    }
+    if (message.endangeredRanks.length !== 0) {
+      writer.uint32(106).fork();
+      for (const v of message.endangeredRanks) {
         writer.uint32(v);
       }
       writer.join();
@@ -387,6 +397,24 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
 
             break;
           }
+          case 13: {
+            if (tag === 104) {
+              message.endangeredRanks.push(reader.uint32());
+
+              continue;
+            }
+
+            if (tag === 106) {
+              const end2 = reader.uint32() + reader.pos;
+              while (reader.pos < end2) {
+                message.endangeredRanks.push(reader.uint32());
+              }
+
+              continue;
+            }
+
+            break;
+          }
         }
         if ((tag & 7) === 4 || tag === 0) {
           break;
@@ -416,6 +444,7 @@ export const SystemRecoverResp: MessageFns<SystemRecoverResp> = {
     message.presentRanks = object.presentRanks?.map((e) => e) || [];
     message.lostPools = object.lostPools?.map((e) => e) || [];
     message.outdatedRanks = object.outdatedRanks?.map((e) => e) || [];
+    message.endangeredRanks = object.endangeredRanks?.map((e) => e) || [];
     return message;
   },
 };
