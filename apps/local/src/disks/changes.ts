@@ -3,7 +3,7 @@ import { mkdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 import { isDaosError, uuidGenerate } from '@daos/common';
-import { poolQuery, replaceProblem, systemReplace, systemReplaceWait, systemRetire } from '@daos/control';
+import { RpcStatusError, poolQuery, replaceProblem, systemReplace, systemReplaceWait, systemRetire } from '@daos/control';
 import { assert, errorMessage, syncFolder } from '@daos/gurt';
 
 import { POOL_LABEL } from '../storage/defaults.js';
@@ -85,7 +85,8 @@ export class DiskChanges {
     } catch (cause) {
       // The pool may notice a failure of the disk first, and knows only its rank.
       const problem = set.problems.get(slot) ?? (await writeProblem(path));
-      if (problem === undefined) throw new Error(inDiskTerms(inDiskTerms(errorMessage(cause), set), names), { cause });
+      const text = cause instanceof RpcStatusError ? cause.details : errorMessage(cause);
+      if (problem === undefined) throw new Error(inDiskTerms(inDiskTerms(text, set), names), { cause });
       throw new Error(`the new disk ${path} has failed: ${problem}. Mount another one, and run: ${replaceCommand(set.dir, path)}`, {
         cause,
       });

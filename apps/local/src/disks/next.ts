@@ -18,23 +18,12 @@ export interface Situation {
   /** A container may have data only on a disk that is out. */
   readonly lacksData: boolean;
   readonly lostPools: readonly string[];
-  /** The management service cannot go on with a replacement. */
-  readonly isBlocked: boolean;
   /** What followed from the servers' last report on these disks. */
   readonly verdict: string | undefined;
 }
 
 /** Null leaves it to the advice of the pools. */
-export function nextCommand({
-  record,
-  disks,
-  isStarted,
-  isServing,
-  lacksData,
-  isBlocked,
-  lostPools: [lostPool],
-  verdict,
-}: Situation): string | null {
+export function nextCommand({ record, disks, isStarted, isServing, lacksData, lostPools: [lostPool], verdict }: Situation): string | null {
   const { dir, membership, places } = record;
   const staying = disks.filter(({ successor }) => successor === undefined);
   const broken = staying.filter(({ problem }) => problem !== undefined);
@@ -58,7 +47,8 @@ export function nextCommand({
       return member !== undefined && isUnfinished(member) && member[wanted] !== undefined;
     };
   const disk = staying.find(isChanging('replaces')) ?? broken[0] ?? staying.find(isChanging('isAdded'));
-  if (!disk || (isBlocked && lacksData && disks.every(({ problem }) => problem === undefined))) return null;
+  // A disk that works has to return to the pools with its data before it can be replaced.
+  if (!disk || (lacksData && disks.some(({ state }) => state === 'down'))) return null;
   const isReady = disk.problem === undefined || disk.isReusable;
   const remarks = [
     ...(isReady || !places[disk.slot] ? [] : ['after mounting a new disk there']),

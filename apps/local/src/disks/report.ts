@@ -113,7 +113,6 @@ export async function diskReport(
       isServing: running !== undefined,
       lacksData,
       lostPools,
-      isBlocked: change?.state === 'blocked',
       verdict: verdict?.next,
     }),
     ...(notes.length > 0 && { notes: notes.map((text) => inDiskTerms(text, record)) }),

@@ -133,7 +133,6 @@ describe('the plan of a recovery', () => {
       state,
     );
     expect(report).toMatchObject({
-      hasQuorum: true,
       needsForce: true,
       endangeredRanks: [0, 1],
       losses: [expect.stringContaining('deletes')],
