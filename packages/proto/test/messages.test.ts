@@ -78,8 +78,8 @@ describe('methods', () => {
   it('have the paths of the services', () => {
     expect(MgmtSvcService.poolCreate.path).toBe('/mgmt.MgmtSvc/PoolCreate');
     expect(CtlSvcService.setEngineLogMasks.path).toBe('/ctl.CtlSvc/SetEngineLogMasks');
-    expect(Object.keys(MgmtSvcService)).toHaveLength(56);
-    expect(Object.keys(CtlSvcService)).toHaveLength(18);
+    expect(Object.keys(MgmtSvcService)).toHaveLength(58);
+    expect(Object.keys(CtlSvcService)).toHaveLength(19);
   });
 
   it('unaryMethod serialises like the service definition', () => {
