@@ -18,12 +18,23 @@ export interface Situation {
   /** A container may have data only on a disk that is out. */
   readonly lacksData: boolean;
   readonly lostPools: readonly string[];
+  /** A disk with a problem on which a pool still counts. */
+  readonly counted: { readonly pool: string; readonly rank: number; readonly path: string } | undefined;
   /** What followed from the servers' last report on these disks. */
   readonly verdict: string | undefined;
 }
 
 /** Null leaves it to the advice of the pools. */
-export function nextCommand({ record, disks, isStarted, isServing, lacksData, lostPools: [lostPool], verdict }: Situation): string | null {
+export function nextCommand({
+  record,
+  disks,
+  isStarted,
+  isServing,
+  lacksData,
+  counted,
+  lostPools: [lostPool],
+  verdict,
+}: Situation): string | null {
   const { dir, membership, places } = record;
   const staying = disks.filter(({ successor }) => successor === undefined);
   const broken = staying.filter(({ problem }) => problem !== undefined);
@@ -36,9 +47,13 @@ export function nextCommand({ record, disks, isStarted, isServing, lacksData, lo
     return isNew ? resumeCommand(dir, intact) : startCommand(dir);
   }
   if (verdict !== undefined) return verdict;
-  if (lostPool !== undefined) {
-    const dmg = `dmg -o ${shellWord(new SystemFolder(dir).controlConfig)}`;
+  const dmg = `dmg -o ${shellWord(new SystemFolder(dir).controlConfig)}`;
+  if (lostPool !== undefined)
     return `${dmg} pool destroy --force --recursive ${shellWord(lostPool)}  # only if its disks are lost for good`;
+  // A pool excludes a disk by itself unless that loses data with redundancy, which takes a second one.
+  if (counted && disks.filter(({ problem }) => problem !== undefined).length > 1) {
+    if (!lacksData) return `daos_local status --dir ${shellWord(dir)}  # again, until the pools have noticed`;
+    return `${dmg} pool exclude --force --ranks=${counted.rank} ${shellWord(counted.pool)}  # only if ${counted.path} is lost for good: this gives up data`;
   }
   const isChanging =
     (wanted: 'replaces' | 'isAdded') =>

@@ -96,6 +96,12 @@ export async function diskReport(
     ? record.verdict
     : undefined;
   const lacksData = pools.some(({ health }) => health?.containers.some(({ failures }) => failures < 0));
+  const [counted] = all.flatMap(({ slot, path, problem }) => {
+    const rank = record.membership.members[slot]?.rank ?? -1;
+    return pools.flatMap(({ label, uuid, enabledRanks }) =>
+      problem !== undefined && enabledRanks?.has(rank) ? { pool: label || uuid, rank, path } : [],
+    );
+  });
   const lostPools = running ? await lostPoolsOf(running) : [];
   const notes = [
     ...lostPools.map((pool) => `pool ${pool} is lost with the disks that are out: bring them back, or destroy it`),
@@ -112,6 +118,7 @@ export async function diskReport(
       isStarted,
       isServing: running !== undefined,
       lacksData,
+      counted,
       lostPools,
       verdict: verdict?.next,
     }),
