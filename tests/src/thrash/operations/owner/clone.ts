@@ -15,6 +15,6 @@ export const clone: Operation = {
   },
   refused: () => [
     'daos container clone --src daos://tank/home --dst daos://tank/home',
-    'daos container clone --src daos://tank/home --dst daos://tank/copy --properties rd_fac:4',
+    'daos container clone --src daos://tank/home --dst daos://tank/copy --properties rd_fac:9',
   ],
 };
