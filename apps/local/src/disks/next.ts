@@ -51,7 +51,7 @@ export function nextCommand({
   if (lostPool !== undefined)
     return `${dmg} pool destroy --force --recursive ${shellWord(lostPool)}  # only if its disks are lost for good`;
   // A pool excludes a disk by itself unless that loses data with redundancy, which takes a second one.
-  if (counted && disks.filter(({ problem }) => problem !== undefined).length > 1) {
+  if (counted && disks.filter(({ problem, state }) => problem !== undefined || state === 'down').length > 1) {
     if (!lacksData) return `daos_local status --dir ${shellWord(dir)}  # again, until the pools have noticed`;
     return `${dmg} pool exclude --force --ranks=${counted.rank} ${shellWord(counted.pool)}  # only if ${counted.path} is lost for good: this gives up data`;
   }
