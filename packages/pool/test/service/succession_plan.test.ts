@@ -4,7 +4,7 @@ import type { ContainerState } from '@daos/pool/ds';
 
 import { withoutRetired } from '../../src/ds/membership/retirement.js';
 import { planSuccession, type SuccessionFacts, type SuccessionRequest } from '../../src/ds/membership/succession_plan.js';
-import { FILLING, PLACED } from './succession_samples.js';
+import { FILLING, PLACED, WITHDRAWN } from './succession_samples.js';
 
 const { EXCLUDE, FINISH_REBUILD, DRAIN, REINT } = MapOp;
 
@@ -104,6 +104,7 @@ describe('the plan of a replacement', () => {
     const frozen = (hex: string, version: number): PoolMap => PoolMap.decode(Buffer.from(hex, 'hex'), version);
     const [during, done] = [frozen(FILLING, 2), frozen(PLACED, 3)];
     expect([plan({ map: during }), plan({ map: done })]).toEqual(['filling', 'placed']);
+    expect(frozen(WITHDRAWN, 9).novelty).toBe('hiddenRank');
     expect([during.components(), done.components()]).toEqual([filling.components(), placed.components()]);
   });
 });
