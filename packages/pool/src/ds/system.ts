@@ -165,6 +165,9 @@ export class PoolSystem {
       throw new DaosError('UNREACH', `pool ${pool} has not started on rank ${this.xs.engine.rank}, because of disk errors`);
     }
     const svcRanks = this.serviceRanks(pool);
+    // A client can have the map that adds this rank before the rank has it, and retries after this error.
+    if (svcRanks.length === 0 && !this.searches.has(pool))
+      throw new DaosError('UNREACH', `rank ${this.xs.engine.rank} has not received the map of pool ${pool} yet`);
     let search = this.searches.get(pool);
     if (!search) this.searches.set(pool, (search = new LeaderSearch(svcRanks)));
     else search.add(svcRanks);
