@@ -129,10 +129,11 @@ describe('the plan of a recovery', () => {
     const excluded = { state: 'AdminExcluded' } as const;
     const state = system({ record: { givenUp, lostPools: [] }, members: { 0: excluded, 1: excluded } });
     const { report } = plan(
-      RANKS.map((rank) => survivor(rank, stored(1))),
+      RANKS.map((rank) => survivor(rank, stored(1, MAP, [2]))),
       state,
     );
     expect(report).toMatchObject({
+      hasQuorum: true,
       needsForce: true,
       endangeredRanks: [0, 1],
       losses: [expect.stringContaining('deletes')],

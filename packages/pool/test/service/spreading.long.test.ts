@@ -1,4 +1,4 @@
-import { PoolProp } from '@daos/common';
+import { PoolProp, Retry, uuidGenerate } from '@daos/common';
 import { FEATURE_LEVEL } from '@daos/common/internal';
 import { until } from '@daos/gurt/testing';
 import { dcPoolGlobal2Local, dcPoolLocal2Global } from '@daos/pool/dc';
@@ -9,6 +9,7 @@ import {
   dsPoolSvcReint,
   dsPoolSvcSetProp,
   dsPoolTgtCreate,
+  dsPoolTgtDestroy,
   type PoolSvcTarget,
 } from '@daos/pool/ds';
 import { jest } from '@jest/globals';
@@ -28,6 +29,14 @@ describe('what the leader of a pool tells its engines', () => {
     pool = await cluster.createPool([0, 1], { svcRanks: [0] });
   });
   afterAll(() => cluster.stop());
+
+  it('is awaited by a rank that has shards and no map yet: its error makes a client retry', async () => {
+    const [{ xs }, poolUuid] = [cluster.engine(2), uuidGenerate()];
+    await dsPoolTgtCreate(xs, { poolUuid, scmBytesPerTarget: 16 * MIB, nvmeBytesPerTarget: 0 });
+    const choose = async (): Promise<number> => xs.tls(POOL_SYSTEM).peer(poolUuid).search.choose();
+    expect(await choose().catch(Retry.needsMapRefresh)).toBe(true);
+    await dsPoolTgtDestroy(xs, poolUuid);
+  });
 
   const xs = () => cluster.engine(0).xs;
   const reclaimOf = async (rank: number) => (await cluster.probe(rank, pool.poolUuid)).props.reclaim;

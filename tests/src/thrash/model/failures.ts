@@ -6,8 +6,6 @@ const UNHEALTHY = /^(?!.*DER_(CSUM|DATA_LOSS)\b)/s;
 const ANY = /^/;
 /** What servers and the kernel log about a broken device, even if redundancy hides it from clients. */
 const DEVICE_LOG = /^(daos_(server|engine|local)\S*|kernel): (?!.*DER_(RF|DATA_LOSS)\b)/;
-/** Until a pool has excluded the device, commands fail with DER_NVME_IO. Its cause may be an EIO, which is no damage to the data. */
-const COMMAND_ON_DEVICE = /^\w+: Error: (dmg|daos container) .*DER_NVME_IO.* cannot be opened: /s;
 /** Servers and their administrator deal with all containers, and the weakest decides. */
 const OF_ALL = /daos_(server|engine|local)\S*: |\w+: Error: dmg /;
 const OF_PLAIN = /tenant \w+ plain\//;
@@ -54,7 +52,7 @@ export class Failures {
 
   addDevice(domain: number | string): void {
     this.hasBrokenDevice = true;
-    for (const errors of [DEVICE_LOG, COMMAND_ON_DEVICE]) this.conditions.begin(errors, { includesDamage: true });
+    this.conditions.begin(DEVICE_LOG, { includesDamage: true });
     this.add(domain);
   }
 
