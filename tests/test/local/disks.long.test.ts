@@ -84,7 +84,7 @@ describe('daos_local on disks', () => {
       await writeAndCompare();
       await interrupted('disk replace disk0 away', 'formatting');
       expect(readdirSync(join(cwd, 'away'))).not.toContain('engine.replaced');
-      expect(await service.status()).toMatchObject({ code: 0, next: null });
+      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 0, next: null });
       await writeAndCompare();
     },
     TIMEOUT_MS,
@@ -114,6 +114,26 @@ describe('daos_local on disks', () => {
   );
 
   it(
+    'leaves disks as they are that return after their data was given up, so that they can start alone',
+    async () => {
+      await start('abc', '--size=200MB');
+      for (let i = 0; i < 4; i++) await writeAndCompare();
+      await service.stop();
+      for (const name of 'ab') renameSync(join(cwd, name), join(cwd, `${name}.away`));
+      const { dir } = service;
+      await service.start([`--disk=${join(cwd, 'c')}`, '--degraded', '--accept-loss']);
+      for (const name of 'ab') renameSync(join(cwd, `${name}.away`), join(cwd, name));
+      await until(() => output().includes('readmitting') || output().split('--accept-loss gave up').length > 2, 500);
+      expect(output()).not.toContain('readmitting');
+      await service.stop();
+      service = new LocalService(`${dir}.other`);
+      await start('ab', '--degraded');
+      await writeAndCompare();
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'advises to destroy a pool that was lost with a disk, which can then be replaced',
     async () => {
       await start('ab', '--size=200MB');
@@ -127,7 +147,7 @@ describe('daos_local on disks', () => {
       const [, command = ''] = /^dmg -o \S+ (.*solo) {2}#/.exec((await service.status()).next ?? '') ?? [];
       expect(await dmg(command)).toMatchObject({ code: 0 });
       await succeeds('disk replace b c');
-      expect(await service.status()).toMatchObject({ code: 0, next: null });
+      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 0, next: null });
     },
     TIMEOUT_MS,
   );
@@ -161,7 +181,10 @@ describe('daos_local on disks', () => {
       writeFileSync(join(cwd, 'a/engine/scm/superblock'), 'damaged');
       await start('abc');
       await succeeds('disk replace a');
-      expect(await service.status()).toMatchObject({ code: 0, next: null });
+      // These directories share a device, so only the pool can say what it tolerates.
+      const query = await runCommand('dmg', 'dmg', ['-o', join(service.dir, 'daos_control.yml'), 'pool', 'query', 'tank']);
+      expect(query.stdout).toMatch(/Failures tolerated: data 1 .*, pool service 1, management service 1/);
+      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 0, next: null });
     },
     TIMEOUT_MS,
   );
@@ -183,7 +206,7 @@ describe('daos_local on disks', () => {
       await writeAndCompare();
       await fails('disk replace b e', /a is not in service/);
       await succeeds('disk replace a');
-      expect(await service.status()).toMatchObject({ code: 0, next: null, disks: { length: 4 } });
+      expect(await service.status()).toMatchObject({ code: 0, failures_tolerated: 0, next: null, disks: { length: 4 } });
       await writeAndCompare();
     },
     TIMEOUT_MS,

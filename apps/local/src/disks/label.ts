@@ -24,6 +24,8 @@ const memberSchema = z.object({
    */
   state: z.enum(['new', 'filling', 'active', 'lost', 'gone']),
   rank: whole.optional(),
+  /** Of a lost one: data with redundancy was given up with it, so nothing starts or changes it. */
+  hasLostData: z.boolean().optional(),
   /** The pools have yet to be extended to this slot. */
   isAdded: z.boolean().optional(),
   /** Until it is active: the slots whose place it takes. The first is the original, and the others have failed to replace that. */

@@ -26,11 +26,20 @@ export function hasDiverged(other: Membership, current: Membership): boolean {
   return other.generation > (current.resumes[other.resumes.length]?.from ?? Infinity);
 }
 
-/** After the servers have resumed without the slots `lost`. */
-export function resumedWithout({ members, resumes, generation }: Membership, lost: readonly number[]): Partial<Membership> {
+/** After the servers have resumed without the slots `lost`, and have given up data with the ranks `endangered`. */
+export function resumedWithout(
+  { members, resumes, generation }: Membership,
+  lost: readonly number[],
+  endangered: readonly number[] = [],
+): Partial<Membership> {
+  const givenUp = (member: Member): Member => ({
+    ...member,
+    state: 'lost',
+    ...(endangered.includes(member.rank ?? -1) && { hasLostData: true }),
+  });
   return {
     phase: 'ready',
-    members: members.map((member, slot) => (lost.includes(slot) && member.state === 'active' ? { ...member, state: 'lost' } : member)),
+    members: members.map((member, slot) => (lost.includes(slot) && member.state === 'active' ? givenUp(member) : member)),
     resumes: [...resumes, { id: uuidGenerate(), from: generation }],
   };
 }

@@ -29,6 +29,8 @@ const OWN_NAMES = [LABEL_NAME, ENGINE_NAME, REPLACED_NAME, ASIDE_NAME, RESUME_NA
 const inspections = new Map<string, Promise<Probe>>();
 const writes = new Map<string, Promise<string | undefined>>();
 const allocations = new Map<string, Promise<string | undefined>>();
+export const ENDANGERED =
+  'it has data that --accept-loss gave up. Before you replace it, copy that from a start of the lost disks with another --dir';
 export const SILENT = 'it does not respond';
 
 /** What a directory holds. */
@@ -89,6 +91,8 @@ export function problemOf({ generation }: Pick<Membership, 'generation'>, member
   if (!found) return 'it is in none of the given directories';
   if (found.content !== 'disk') return found.problem;
   if (found.label?.disk !== member.id) return 'it holds another disk, or one that was replaced';
+  // Its server would discard its copy of the system database, without which the lost disks cannot start alone.
+  if (member.hasLostData) return ENDANGERED;
   // Its copy of the system database would take the place of the newer ones.
   if (found.resumingAt === found.label.membership.generation && found.resumingAt < generation)
     return 'it is outdated, because a resume from it was interrupted, and the other disks have run since';

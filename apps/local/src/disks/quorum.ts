@@ -15,7 +15,7 @@ import type { DiskServers } from './disk_servers.js';
 import type { DiskSet } from './disk_set.js';
 import type { Member } from './label.js';
 import { resumedWithout } from './membership.js';
-import { RESUME_NAME } from './probe.js';
+import { ENDANGERED, RESUME_NAME } from './probe.js';
 import { QUERY, Ranks } from './ranks.js';
 import { inDiskTerms, listOf, resumeCommand } from './wording.js';
 
@@ -24,8 +24,6 @@ const ASK_AFTER_MS = 4_000;
 const ASK_EVERY_MS = 1_000;
 const TELL_AFTER_MS = 8_000;
 const REPORT = { timeoutMs: 10_000, failOnUnavailable: true };
-const ENDANGERED =
-  'it has data that --accept-loss gave up. Before you replace it, copy that from a start of the lost disks with another --dir';
 const RECOVERY = { timeoutMs: 900_000 };
 
 export interface Consent {
@@ -158,7 +156,7 @@ export class Quorum {
   /** The labels change only when it has worked. Until then, marks tell a later start that the servers may have begun. */
   private async recover(
     ranks: Ranks,
-    { hasQuorum, lostRanks, returningRanks, losses, problems, needsForce }: SystemRecoverResp,
+    { hasQuorum, lostRanks, returningRanks, endangeredRanks, losses, problems, needsForce }: SystemRecoverResp,
   ): Promise<void> {
     const { servers, set } = this;
     const tell = (text: string): void => servers.host.onStep(inDiskTerms(text, set));
@@ -180,6 +178,7 @@ export class Quorum {
         ? resumedWithout(
             set.membership,
             set.slots.filter((slot) => !survivors.includes(slot)),
+            endangeredRanks,
           )
         : { phase: 'ready' },
     );

@@ -116,7 +116,7 @@ type SystemRecoverResp struct {
 	LostPools []string `protobuf:"bytes,11,rep,name=lost_pools,json=lostPools,proto3" json:"lost_pools,omitempty"`
 	// With an obstacle: the others can be resumed from once the servers of these ranks, which have gone back in time, are stopped.
 	OutdatedRanks []uint32 `protobuf:"varint,12,rep,packed,name=outdated_ranks,json=outdatedRanks,proto3" json:"outdated_ranks,omitempty"`
-	// Returning ranks that may have the only replicas of objects that a recovery has given up. Their readmission deletes those.
+	// Lost or returning ranks that may have the only replicas of objects that are given up. Their readmission deletes those.
 	EndangeredRanks []uint32 `protobuf:"varint,13,rep,packed,name=endangered_ranks,json=endangeredRanks,proto3" json:"endangered_ranks,omitempty"`
 }
 

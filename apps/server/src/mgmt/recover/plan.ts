@@ -91,7 +91,7 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
     givenUpEntry(before, member)?.hasLostData === true && !before.run?.readmitted.includes(member.rank);
   const endangered = ranksOf(here.filter((member) => returning.includes(member.rank) && isEndangered(member)));
   const report = SystemRecoverResp.fromPartial({
-    endangeredRanks: endangered,
+    endangeredRanks: [...endangered, ...(losesData ? givesUp : [])],
     hasQuorum: !lacksQuorum && before.run === undefined,
     isDatabaseStalled: !hasDatabase || before.run !== undefined,
     stalledPools: stalled.map(({ record }) => record.label || record.uuid),

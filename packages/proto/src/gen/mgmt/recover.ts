@@ -41,7 +41,7 @@ export interface SystemRecoverResp {
   lostPools: string[];
   /** With an obstacle: the others can be resumed from once the servers of these ranks, which have gone back in time, are stopped. */
   outdatedRanks: number[];
-  /** Returning ranks that may have the only replicas of objects that a recovery has given up. Their readmission deletes those. */
+  /** Lost or returning ranks that may have the only replicas of objects that are given up. Their readmission deletes those. */
   endangeredRanks: number[];
 }
 
