@@ -47,6 +47,8 @@ import {
   PoolRebuildStartReq,
   PoolRebuildStopReq,
   PoolReintReq,
+  PoolResizeReq,
+  PoolResizeResp,
   PoolSelfHealEvalReq,
   PoolSetPropReq,
   PoolSetPropResp,
@@ -375,6 +377,13 @@ describe('finding pools', () => {
 });
 
 describe('devices', () => {
+  it('that fail leave their rank pending in a resize', async () => {
+    const { uuid } = await createPool();
+    await engines[1]!.xs.onTargets('pool.childSuspend', uuid);
+    const request = { id: uuid, ranks: [0, 1], tierBytes: [96n * MIB, 96n * MIB] };
+    expect(await call(MgmtMethod.POOL_RESIZE, PoolResizeReq, request, PoolResizeResp)).toMatchObject({ status: 0, pendingRanks: [1] });
+  });
+
   it('are listed with pools and errors, and set faulty', async () => {
     const { uuid: pool } = await createPool({ ranks: [1], faultDomains: [] });
     const list = async () => (await call(MgmtMethod.SMD_LIST_DEVS, SmdDevReq, {}, SmdDevResp, 1)).devices;

@@ -1,4 +1,4 @@
-import { DaosError, ObjectType, objectClassByName, objectIdEncode, type ObjectId } from '@daos/common';
+import { DaosError, ObjectType, objectClassByName, objectIdEncode, type DerName, type ObjectId } from '@daos/common';
 
 import { dcObjListAll } from '../src/dc/index.js';
 import { ScriptedCont } from './fake/scripted_cont.js';
@@ -15,10 +15,15 @@ async function listed(system: ScriptedCont, timeoutMs: number): Promise<number[]
 }
 
 /** Three ranks with two targets each; one rank does not answer. Objects are on the ranks whose numbers stand behind them. */
-function systemWithout(silent: number, redundancyFactor: number, objects: readonly (readonly [ObjectId, ...number[]])[]): ScriptedCont {
+function systemWithout(
+  silent: number,
+  redundancyFactor: number,
+  objects: readonly (readonly [ObjectId, ...number[]])[],
+  der: DerName = 'UNREACH',
+): ScriptedCont {
   return new ScriptedCont(
     ({ to }) => {
-      if (to.rank === silent) return new DaosError('UNREACH', 'no connection');
+      if (to.rank === silent) return new DaosError(der, 'out of order');
       return { oids: objects.filter(([, ...ranks]) => ranks.includes(to.rank)).map(([oid]) => oid) };
     },
     { redundancyFactor },
@@ -34,6 +39,11 @@ describe('all objects of a container', () => {
     ]);
     expect(await listed(system, 30)).toEqual([1, 2, 3]);
     expect(new Set(system.asked.filter(({ to }) => to.rank === 0).map(({ to }) => to.tag)).size).toBe(1);
+  });
+
+  it('are found without a rank whose disk fails, unless it has the only copies', async () => {
+    expect(await listed(systemWithout(0, 1, [[oidOf(1, 'RP_2G1'), 0, 1]], 'NVME_IO'), 1000)).toEqual([1]);
+    await expect(listed(systemWithout(0, 0, [], 'NVME_IO'), 1000)).rejects.toMatchObject({ der: 'NVME_IO' });
   });
 
   it('cannot be told when nobody else has them: the error names the rank, within the deadline', async () => {

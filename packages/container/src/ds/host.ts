@@ -1,5 +1,15 @@
 import { TAG_SYSTEM, type RpcDef } from '@daos/cart';
-import { DaosError, Retry, pause, type Epoch, type EpochRange, type PoolTarget, type RetryClock, type Uuid } from '@daos/common';
+import {
+  DaosError,
+  isDaosError,
+  Retry,
+  pause,
+  type Epoch,
+  type EpochRange,
+  type PoolTarget,
+  type RetryClock,
+  type Uuid,
+} from '@daos/common';
 import { getLogger, systemClock } from '@daos/gurt';
 import type { PoolSystem } from '@daos/pool/ds';
 import { deviceUnder, faultyDevicesOf } from '@daos/pool/internal';
@@ -130,7 +140,7 @@ export class ContRanks implements ContServiceHost {
     answers.forEach((answer, i) => {
       if (answer.status === 'fulfilled') return;
       const rank = asked[i] as number;
-      if (isPresent(rank)) throw named(rank, answer.reason);
+      if (isPresent(rank)) throw named(rank, asOutage(answer.reason));
       done.delete(rank);
     });
     return ranks.filter((rank) => !done.has(rank));
@@ -169,6 +179,11 @@ function undoFailure(rank: number): (error: unknown) => never {
   return (error) => {
     throw named(rank, error);
   };
+}
+
+/** A target whose disk fails is about to be excluded or to recover. Clients wait for that as they do for a rank that is down. */
+function asOutage(reason: unknown): unknown {
+  return isDaosError(reason, 'NVME_IO') ? new DaosError('UNREACH', reason.detail, { cause: reason }) : reason;
 }
 
 function named(rank: number, reason: unknown): unknown {

@@ -11,8 +11,8 @@ import { onAllRanks, sizePerTarget } from './pool_create.js';
 const RESIZE_TIMEOUT_MS = 45_000;
 
 /**
- * Grows a pool's storage on the given ranks. It needs no pool service, and is idempotent. A rank on which the pool is not open is reported
- * as pending; any other failure is thrown with its rank, after all ranks have replied.
+ * Grows a pool's storage on the given ranks. It needs no pool service, and is idempotent. A rank on which the pool is not open, or whose
+ * disk fails, is reported as pending; any other failure is thrown with its rank, after all ranks have replied.
  */
 export async function mgmtPoolResize(xs: Xstream, { id, ranks, tierBytes }: PoolResizeReq): Promise<Partial<PoolResizeResp>> {
   const input = { poolUuid: id, ...sizePerTarget(xs, id, tierBytes) };
@@ -21,7 +21,7 @@ export async function mgmtPoolResize(xs: Xstream, { id, ranks, tierBytes }: Pool
     try {
       await xs.cart.call({ rank, tag: TAG_SYSTEM }, MGMT_TGT_RESIZE, input, { timeoutMs: RESIZE_TIMEOUT_MS });
     } catch (error) {
-      if (!isDaosError(error, 'NONEXIST')) throw error;
+      if (!isDaosError(error, 'NONEXIST', 'NVME_IO')) throw error;
       pendingRanks.push(rank);
     }
   });

@@ -1,5 +1,5 @@
 import { targetTag, type CallResult, type RpcDef } from '@daos/cart';
-import { ComponentStatus, DaosError, Retry, type Epoch, type PoolDomain, type PoolTarget } from '@daos/common';
+import { ComponentStatus, DaosError, isDaosError, Retry, type Epoch, type PoolDomain, type PoolTarget } from '@daos/common';
 import { isInService } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 
@@ -101,7 +101,7 @@ async function* listPages<Page extends AnyPage>(cont: DcCont, listing: TargetLis
   }
 }
 
-/** Undefined when the target does not answer and is not missed. */
+/** Undefined when the target does not answer or its disk fails, and it is not missed. */
 async function listPage<Page extends AnyPage>(
   cont: DcCont,
   target: PoolTarget,
@@ -123,7 +123,7 @@ async function listPage<Page extends AnyPage>(
       make: (head) => ({ head, epochLo, limit: PAGE_ITEMS_MAX, anchor }),
     });
   } catch (error) {
-    if (!isDispensable || !Retry.isSilent(error)) throw error;
+    if (!isDispensable || !(Retry.isSilent(error) || isDaosError(error, 'NVME_IO'))) throw error;
     lost.add(target);
     return undefined;
   }
