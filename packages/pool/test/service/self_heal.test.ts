@@ -1,11 +1,12 @@
 import { once } from 'node:events';
 
 import type { RankEvent } from '@daos/cart';
-import { ComponentStatus, DaosError, MapOp, PoolProp } from '@daos/common';
+import { ComponentStatus, DaosError, MapOp, PoolProp, type PoolMap } from '@daos/common';
 import { until } from '@daos/gurt/testing';
 import type { PoolMapChanged, PoolRebuild, PoolServiceExtension } from '@daos/pool/ds';
 import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 
+import { poolLeave } from '../../src/ds/faults/leave.js';
 import { poolChangeTargets } from '../../src/ds/membership/map_change.js';
 import { poolSetProps } from '../../src/ds/ops/props.js';
 import { ServiceFixture } from '../service_fixture.js';
@@ -53,6 +54,21 @@ describe('a pool whose ranks die', () => {
     await until(() => status(3) === DOWN);
     expect(status(2)).toBe(DOWN);
     expect(changes.map(({ rebuild }) => rebuild)).toEqual([{ version: 7, delayMs: 5000 }]);
+  });
+
+  it('lets a rank leave for a planned stop only if the others can serve at that moment', async () => {
+    await create();
+    const { service } = fixture;
+    Object.assign(service.duties!, { failures: { reportOf: () => undefined, stop: () => undefined } });
+    Object.assign(service, {
+      containerStates: () => [{ redundancyFactor: 1 }],
+      containersAtRisk: (_: unknown, map: PoolMap) => (map.servingRanks().length < 3 ? ['home'] : []),
+    });
+    fixture.dead.add(1);
+    expect([await poolLeave(service, 3), status(3)]).toEqual([0, UPIN]);
+    fixture.dead.clear();
+    await poolLeave(service, 3);
+    expect(status(3)).toBe(DOWN);
   });
 
   it('excludes those that died before this replica led', async () => {

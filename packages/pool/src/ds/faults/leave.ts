@@ -14,6 +14,8 @@ import { costOf, excludeUnless } from './exclude_early.js';
 const GATHER_MS = 300;
 /** An engine stops after this long, whatever its pools say. */
 const LEAVE_MS_MAX = 4000;
+/** Leaves time for the exclusion. */
+const QUERY_MS_MAX = 2000;
 const POLL_MS = 10;
 const log = getLogger('pool');
 
@@ -63,11 +65,25 @@ async function handOver(system: PoolSystem, pool: Uuid, signal: AbortSignal): Pr
 export async function poolLeave(service: PoolService, rank: number): Promise<number> {
   const failures = service.duties?.failures;
   if (!failures || eventDelayMs() > EVENT_DELAY_MS_DEFAULT) return 0;
-  const leaving = service.map.ranks().filter((other) => other === rank || failures.reportOf(other)?.isLeaving);
+  const failing = await failingBesides(service, rank);
+  const leaving = service.map.ranks().filter((other) => other === rank || failing.has(other) || failures.reportOf(other)?.isLeaving);
   const change: TargetsChange = { op: MapOp.EXCLUDE, targets: [{ rank }], source: 'detection', absence: 'planned' };
   const together = { ...change, targets: leaving.map((other) => ({ rank: other })) };
   const refusal = await excludeUnless(service, change, (tx) => costOf(service, tx, together, 'none'));
   const outcome = refusal === undefined ? 'has left the pool for a planned stop' : `stops but stays in the pool: ${refusal}`;
   log.info(`pool ${service.uuid}: rank ${rank} ${outcome}`);
   return refusal === undefined ? service.mapVersion : 0;
+}
+
+/**
+ * The serving ranks that do not show now that their shards are open. Reports lag, and a new leader has none. If the pool gave up an intact
+ * rank beside one whose disk has just died, it could neither exclude that one nor reintegrate this one.
+ */
+async function failingBesides(service: PoolService, rank: number): Promise<Set<number>> {
+  const failing = new Set(service.map.servingRanks().filter((other) => other !== rank));
+  const over = new AbortController();
+  const queries = [...failing].map(async (other) => service.host.queryRank(service.uuid, other).then(() => failing.delete(other)));
+  await Promise.race([Promise.allSettled(queries), pause(QUERY_MS_MAX, over.signal)]);
+  over.abort();
+  return failing;
 }
