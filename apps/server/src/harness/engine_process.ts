@@ -1,4 +1,5 @@
 import { spawn, type ChildProcess } from 'node:child_process';
+import { once } from 'node:events';
 import { constants, readFileSync, writeFileSync } from 'node:fs';
 import { open, readFile } from 'node:fs/promises';
 import { join } from 'node:path';
@@ -20,6 +21,8 @@ const KILLED_EXIT_WAIT_MS = 120_000;
 /** Longer than any record, so that each one covers the one before. */
 const PID_FILE_BYTES = 256;
 const PROGRAM_WORD = 'daos_engine';
+/** Another process may have inherited the pipe. */
+const OUTPUT_WAIT_MS = 200;
 /** An engine without a log file writes its whole log to standard error, each line with its level first. */
 const BELOW_ERROR = /^(DBUG|INFO|NOTE|WARN) /;
 
@@ -37,6 +40,7 @@ export function describeExit(status: ExitStatus): string {
 /** One run of an engine's program. */
 export class EngineProcess {
   readonly exited: Promise<ExitStatus>;
+  private lastErrorLine = '';
 
   private constructor(
     private readonly child: ChildProcess,
@@ -76,7 +80,7 @@ export class EngineProcess {
     });
     forward(child.stderr, (line) => {
       if (BELOW_ERROR.test(line)) log.info(`daos_engine:${index} ${line}`);
-      else log.error(`daos_engine:${index} ${line}`);
+      else log.error(`daos_engine:${index} ${(engine.lastErrorLine = line)}`);
     });
     const pid = child.pid;
     const engineId = pid === undefined ? undefined : identifyProcess(pid);
@@ -94,6 +98,13 @@ export class EngineProcess {
 
   get pid(): number {
     return this.child.pid ?? 0;
+  }
+
+  /** After the exit: its last line on standard error that was no ordinary log line; empty without one. */
+  async lastError(): Promise<string> {
+    const { stderr } = this.child;
+    if (stderr && !stderr.closed) await once(stderr, 'close', { signal: AbortSignal.timeout(OUTPUT_WAIT_MS) }).catch(() => undefined);
+    return this.lastErrorLine;
   }
 
   kill(signal: NodeJS.Signals): void {

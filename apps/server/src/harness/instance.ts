@@ -382,8 +382,10 @@ export class EngineInstance {
 
   /** NotifyReady, join, SET_RANK, group map, SET_UP; fails when the process ends meanwhile. */
   private async joinSystem(signal: AbortSignal): Promise<void> {
-    const died = this.exitReason().then((reason) => {
-      throw new Error(reason);
+    const engine = this.process;
+    const died = this.exitReason().then(async (reason) => {
+      const line = (await engine?.exited)?.code ? await engine?.lastError() : '';
+      throw new Error(line ? `${reason} (${line})` : reason);
     });
     died.catch(() => undefined);
     // A request to join goes on for long, and must not speak for a later process.
