@@ -68,6 +68,8 @@ export function copyAddon(target) {
   /** @type {[string, string[]][]} */
   const headers = [
     [dirname(createRequire(join(source, 'package.json')).resolve('node-addon-api/package.json')), CPP_HEADERS],
+    // where libuv is a shared library
+    [dirname(nodeHeadersDir()), existsSync(join(nodeHeadersDir(), 'uv.h')) ? [] : ['uv.h', 'uv']],
     [nodeHeadersDir(), NODE_HEADERS],
   ];
   for (const [folder, names] of headers) {
