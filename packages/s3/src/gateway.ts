@@ -21,6 +21,7 @@ import { Expirer } from './buckets/expirer.js';
 import { DAY_MS } from './buckets/lifecycle.js';
 import { S3Error, notImplemented, toS3Error } from './errors.js';
 import { Expiring } from './expiring.js';
+import { ConnectionTurns } from './http/connection_turns.js';
 import { Exchange } from './http/exchange.js';
 import { servePage, type WebOptions } from './http/web_origin.js';
 import { XML_DECLARATION, formatXml } from './http/xml.js';
@@ -99,6 +100,7 @@ export class Gateway {
   );
   private readonly server: Server;
   private readonly webServer: Server | undefined;
+  private readonly turns = new ConnectionTurns();
   private activeRequests = 0;
   private isDraining = false;
 
@@ -180,9 +182,11 @@ export class Gateway {
     if (probe !== undefined) return exchange.send(!this.isDraining && (probe === 'live' || (await this.reachesPool.get())) ? 200 : 503);
     const closed = new Promise((resolve) => response.once('close', resolve));
     const holdings: Holdings = {};
+    const turn = this.turns.next(request.socket);
     try {
       // Only pipelining gets here.
       if (++this.activeRequests > CONNECTIONS_MAX) throw new S3Error('SlowDown', 'The gateway has too many requests.');
+      if (turn.earlier) await turn.earlier;
       if (!web || !(await servePage(exchange, web))) await this.dispatch(exchange, holdings, web !== undefined);
     } catch (error) {
       const refusal = toS3Error(error);
@@ -190,6 +194,7 @@ export class Gateway {
       const isForMinio = refusal.code === 'NoSuchBucket' && MINIO_ADMIN.test(exchange.target.path);
       exchange.fail(isForMinio ? notImplemented('The administration API of MinIO') : refusal);
     }
+    turn.end();
     await holdings.form?.close();
     exchange.discardBody();
     // A pipelined response that has not got the socket yet gets no event when that closes.

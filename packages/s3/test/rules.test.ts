@@ -1,3 +1,5 @@
+import { execFileSync } from 'node:child_process';
+
 import type { KeyInfo } from '@daos/dfs/keyspace';
 import { seededRandom, type Random } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
@@ -6,6 +8,7 @@ import type { Action } from '../src/access/actions.js';
 import { BucketPolicy } from '../src/access/bucket_policy.js';
 import { checkFormPolicy } from '../src/access/form_policy.js';
 import { glob } from '../src/access/glob.js';
+import { parseRulesFile } from '../src/admin/preview.js';
 import { Form } from '../src/body/form.js';
 import { unchanged } from '../src/buckets/expirer.js';
 import { DAY_MS, expiryOf, lifecycleXml, parseLifecycle } from '../src/buckets/lifecycle.js';
@@ -141,6 +144,16 @@ describe('a bucket policy', () => {
     expect(() => BucketPolicy.parse(`{"Statement":${'['.repeat(10_000)}${']'.repeat(10_000)}}`, 'b')).toThrow(S3Error);
   });
 
+  it('takes a time without a zone for UTC', () => {
+    const program = `
+      import { BucketPolicy } from '${new URL('../src/access/bucket_policy.js', import.meta.url).href}';
+      const Statement = { ...${JSON.stringify(STATEMENT)}, Condition: { DateEquals: { 'aws:CurrentTime': '2030-01-01T12:00:00' } } };
+      const request = { identity: undefined, action: 'GetObject', key: 'k', facts: () => '2030-01-01T12:00:00Z' };
+      console.log(String(BucketPolicy.parse(JSON.stringify({ Statement }), 'b').allows(request, true)));`;
+    const env = { ...process.env, TZ: 'Asia/Tokyo' };
+    expect(execFileSync(process.execPath, ['--input-type=module', '-e', program], { env, encoding: 'utf8' })).toBe('true\n');
+  });
+
   fuzz('that is damaged is refused, or allows no other bucket action', (random) => {
     const Condition = { IpAddress: { 'aws:SourceIp': '10.0.0.0/8' }, DateLessThan: { 'aws:CurrentTime': '2030-01-01' } };
     const policy = attempt(() =>
@@ -258,5 +271,18 @@ describe('lifecycle rules', () => {
       undefined,
       undefined,
     ]);
+  });
+});
+
+describe('a JSON file of lifecycle rules', () => {
+  const parse = (Expiration: object) => parseRulesFile(JSON.stringify({ Rules: [{ Status: 'Enabled', Filter: {}, Expiration }] }));
+
+  it('may give a date with an offset', () => {
+    expect(parse({ Date: '2030-01-31T09:00:00+09:00' })).toMatchObject([{ dateMs: Date.UTC(2030, 0, 31) }]);
+    expect(() => parse({ Date: '2030-01-31T00:00:00+09:00' })).toThrow('midnight UTC');
+  });
+
+  it('is not called XML when it is wrong', () => {
+    expect(() => parse({ Days: 1, Date: '2030-01-31' })).toThrow(/^an Expiration has either Days or a Date$/);
   });
 });

@@ -1,5 +1,6 @@
 import { once } from 'node:events';
 import type { IncomingMessage } from 'node:http';
+import { connect } from 'node:net';
 import { Readable } from 'node:stream';
 import { buffer } from 'node:stream/consumers';
 
@@ -9,9 +10,10 @@ import { objectIdToString } from '@daos/common';
 import { Keyspace } from '@daos/dfs/keyspace';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf, until } from '@daos/gurt/testing';
+import { signRequest } from '@daos/s3/testing';
 
 import { responseOf } from '../../src/s3.js';
-import { Bucket, DATA, MIB, dfs, gateway, keys, leaked, md5, names, outcome, pool, read, s3, temp, useGateways } from './fixture.js';
+import { Bucket, DATA, MIB, dfs, gateway, keys, leaked, local, md5, names, outcome, pool, read, s3, temp, useGateways } from './fixture.js';
 
 describe('through S3', () => {
   useGateways();
@@ -32,6 +34,20 @@ describe('through S3', () => {
       else expect([tail.status, md5(tail.body), tail.headers['x-amz-checksum-crc32']]).toEqual([206, md5(Body.subarray(2)), undefined]);
       await s3.deleteObjects({ Bucket, Delete: { Objects: [{ Key }, { Key: 'copy' }, { Key: 'missing' }] } });
       expect([await names('/'), await leaked()]).toEqual([[], []]);
+    });
+
+    it('are changed and read in the order of pipelined requests', async () => {
+      const { host, port } = new URL(gateway.url);
+      const request = (method: string, body = '', headers = {}) => {
+        const signed = signRequest(
+          { method, path: `/${Bucket}/k`, headers: { host, 'content-length': String(body.length), ...headers } },
+          local.key,
+        );
+        return `${[`${method} /${Bucket}/k HTTP/1.1`, ...Object.entries(signed.headers).map((field) => field.join(': '))].join('\r\n')}\r\n\r\n${body}`;
+      };
+      const socket = connect(Number(port), '127.0.0.1');
+      socket.write([request('PUT', 'abc'), request('GET'), request('DELETE'), request('GET', '', { connection: 'close' })].join(''));
+      expect(String(await buffer(socket)).match(/(?<=HTTP\/1.1 )\d+/g)).toEqual(['200', '200', '204', '404']);
     });
 
     it('get a new ETag and lose their checksum and metadata when they are written as files, but not with chmod', async () => {

@@ -51,9 +51,14 @@ function truth(text: string): boolean {
   return text.toLowerCase() === 'true';
 }
 
+/** `Date.parse` takes a time without a zone for a local one. */
+function inUtc(text: string): string {
+  return /:\d\d(\.\d+)?$/.test(text) && !/[T ].*[+-]/i.test(text) ? `${text}Z` : text;
+}
+
 const SCALES = {
   Numeric: (text: string) => (/^-?\d+(\.\d+)?$/.test(text) ? Number(text) : NaN),
-  Date: (text: string) => (/^\d+$/.test(text) ? Number(text) * 1000 : /^\d{4}-\d\d/.test(text) ? Date.parse(text) : NaN),
+  Date: (text: string) => (/^\d+$/.test(text) ? Number(text) * 1000 : /^\d{4}-\d\d/.test(text) ? Date.parse(inUtc(text)) : NaN),
 };
 /** The signs of the difference for which each holds. */
 const ORDERS = { Equals: [0], LessThan: [-1], LessThanEquals: [-1, 0], GreaterThan: [1], GreaterThanEquals: [0, 1] };

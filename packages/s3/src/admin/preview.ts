@@ -3,7 +3,7 @@ import { canRemove } from '@daos/dfs/keyspace';
 import { enforcerOf, expiringKeys } from '../buckets/expiring_keys.js';
 import { DAY_MS, parseLifecycle, type LifecycleRule } from '../buckets/lifecycle.js';
 import { S3Error } from '../errors.js';
-import { formatXml, type XmlFields } from '../http/xml.js';
+import { MalformedXml, formatXml, type XmlFields } from '../http/xml.js';
 import type { Administration } from './administration.js';
 
 /** The lists of the JSON form, by the name of their elements in XML. */
@@ -53,11 +53,18 @@ export function previewExpiry({ buckets }: Administration, label: string, { rule
 export function parseRulesFile(text: string): LifecycleRule[] {
   if (!text.trimStart().startsWith('{')) return parseLifecycle(Buffer.from(text));
   const { Rule } = JSON.parse(text, asXml) as XmlFields;
-  return parseLifecycle(Buffer.from(formatXml('LifecycleConfiguration', { Rule })));
+  try {
+    return parseLifecycle(Buffer.from(formatXml('LifecycleConfiguration', { Rule })));
+  } catch (error) {
+    throw error instanceof MalformedXml ? new Error(error.reason, { cause: error }) : error;
+  }
 }
 
-function asXml(_name: string, value: unknown): unknown {
+function asXml(name: string, value: unknown): unknown {
   if (value === null) return undefined;
+  // The AWS CLI sends any time in UTC.
+  const isZoned = name === 'Date' && typeof value === 'string' && /^\d{4}-.*T.*[+-]\d\d:?\d\d$/.test(value);
+  if (isZoned && !Number.isNaN(Date.parse(value))) return new Date(value).toISOString();
   if (typeof value !== 'object' || Array.isArray(value)) return value;
   return Object.fromEntries(Object.entries(value).map(([name, field]) => [SINGULAR.get(name) ?? name, field]));
 }

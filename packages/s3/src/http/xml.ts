@@ -48,8 +48,14 @@ export class XmlElement {
   }
 }
 
+export class MalformedXml extends S3Error {
+  constructor(readonly reason: string) {
+    super('MalformedXML', `The XML is not valid: ${reason}.`);
+  }
+}
+
 export function malformedXml(reason: string): S3Error {
-  return new S3Error('MalformedXML', `The XML is not valid: ${reason}.`);
+  return new MalformedXml(reason);
 }
 
 /** Accepts no document type, and therefore no entities but the predefined ones. */
