@@ -7,6 +7,7 @@ import { errorMessage } from '@daos/gurt';
 import { LOOPBACK, addressOf } from '../network.js';
 
 const FOLLOW_MS = 2000;
+const WARNING_INTERVAL_MS = 60_000;
 /** Of each port. */
 const CONNECTIONS_MAX = 1024;
 /** Keepalive probes free the connections of a host that has vanished. */
@@ -24,6 +25,7 @@ export class Relay {
   private readonly listeners = new Map<number, Server>();
   private readonly sockets = new Set<Socket>();
   private readonly controller = new AbortController();
+  private quietUntilMs = 0;
   private following: Promise<void> | undefined;
 
   /** `wanted` is an interface or an address. */
@@ -31,6 +33,7 @@ export class Relay {
     private readonly wanted: string,
     private readonly ports: () => readonly number[],
     private readonly onStep?: (step: string) => void,
+    private readonly connectionsMax = CONNECTIONS_MAX,
   ) {}
 
   /** Resolves after the first attempt to listen, whatever its outcome. */
@@ -71,10 +74,18 @@ export class Relay {
     }
     for (const port of ports.filter((each) => !this.listeners.has(each))) {
       const listener = createServer(SOCKET_OPTIONS, (socket) => this.forward(socket, address, port)).on('error', () => undefined);
-      listener.maxConnections = CONNECTIONS_MAX;
+      listener.maxConnections = this.connectionsMax;
+      listener.on('drop', () => this.refused(port));
       await once(listener.listen(port, address), 'listening');
       this.listeners.set(port, listener);
     }
+  }
+
+  private refused(port: number): void {
+    if (performance.now() < this.quietUntilMs) return;
+    this.quietUntilMs = performance.now() + WARNING_INTERVAL_MS;
+    const remedy = 'further clients wait until others end; for more, run daos_server on the network';
+    this.onStep?.(`WARNING: other hosts have ${this.connectionsMax} connections to port ${port}, which is the limit: ${remedy}`);
   }
 
   /** By `localAddress`, a server knows which address to give this caller for its engines. */
