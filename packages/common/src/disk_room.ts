@@ -9,7 +9,7 @@ import { diskError, isNoRoom } from './disk_error.js';
 const LEFT_BYTES_MIN = 4 * 1024 * 1024;
 const PROBE_BYTES = 64 * 1024;
 /** A file without a name, which Node.js has no constant for: it is gone when it is closed. */
-const O_TMPFILE = 0o20200000;
+const O_TMPFILE = 0o20000000 | constants.O_DIRECTORY;
 
 /** Why nothing can be stored in a folder, and what to do; undefined when there is room. A quota shows only when something is written. */
 export async function lackOfRoom(folder: string): Promise<string | undefined> {
