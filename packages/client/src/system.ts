@@ -18,6 +18,7 @@ const REFRESH_INTERVAL_MS = 500;
 export class ClientSystem implements DcSystem {
   readonly hlc = new Hlc();
   readonly cart: CartContext;
+  readonly hidesPunches: boolean;
   private readonly tls: TlsFiles | undefined;
   private refreshing: Promise<void> | undefined;
   private refreshedAt = 0;
@@ -30,6 +31,7 @@ export class ClientSystem implements DcSystem {
     readonly meter: ClientMetrics | undefined,
     private readonly ownCredential: Uint8Array | undefined,
   ) {
+    this.hidesPunches = /^(unknown|0\.[0-7]\.)/.test(attached.serverVersion);
     const environment = environmentOf(attached);
     this.tls = tlsFilesOf(environment);
     if (attached.provider !== '') checkProvider(attached.provider, { isSecure: this.tls !== undefined });

@@ -269,8 +269,16 @@ export interface KvObject extends AsyncDisposable {
   close(): Promise<void>;
 }
 
-export interface ArrayReadOptions extends OpOptions {
+export interface ArraySizeOptions extends OpOptions {
   readonly tx?: Tx;
+  /**
+   * Fails with DER_EP_OLD instead of returning a size, an end or holes that may be the result of `destroy`; `life` then decides. Targets
+   * remember a destruction for 20 s at least. It takes no additional request.
+   */
+  readonly unlessDestroyed?: boolean;
+}
+
+export interface ArrayReadOptions extends ArraySizeOptions {
   /** Is called when holes of a byte array were read as zeros. */
   readonly onHoles?: () => void;
 }
@@ -295,9 +303,9 @@ export interface ArrayObject extends AsyncDisposable {
   clear(range: Recx, options?: OpOptions): Promise<void>;
   /** Makes the array at least so long. Unlike `setSize` it cuts nothing off that others have written meanwhile. */
   grow(size: bigint, options?: OpOptions): Promise<void>;
-  getSize(options?: OpOptions & { tx?: Tx }): Promise<bigint>;
+  getSize(options?: ArraySizeOptions): Promise<bigint>;
   /** Size and highest epoch. `isWhole`: it is known to have no holes. */
-  stat(options?: OpOptions & { tx?: Tx }): Promise<{ size: bigint; maxEpoch: Epoch; isWhole: boolean }>;
+  stat(options?: ArraySizeOptions): Promise<{ size: bigint; maxEpoch: Epoch; isWhole: boolean }>;
   /**
    * When it was last destroyed, and when its first chunk, or one beside it, was first written since; in one transaction both have the same epoch.
    * 0 for what has not happened; a destruction is forgotten after 20 s at the earliest.

@@ -6,7 +6,7 @@ import type { FileSystem } from './file_system.js';
 import { DfsFile } from './handles/file.js';
 import { isFile } from './layout.js';
 import { pathText, type PathLike } from './name.js';
-import { createFile, type OpenOptions } from './names/create.js';
+import { createFile, fitsCommit, storeFile, type OpenOptions } from './names/create.js';
 import { BrokenLinks, type Link } from './namespace/link.js';
 import { Fields, FileLink, isEntry, lookUpAcross } from './namespace/lookup.js';
 import { spotOf, type PathEntries } from './path_entries.js';
@@ -39,6 +39,16 @@ export class PathFiles {
     return folder.openFound(required(name, path), found, options);
   }
 
+  /** Creates a file that appears with its content. EEXIST; EFBIG if that takes more than one commit. */
+  createSmall(path: PathLike, content: Uint8Array, options: OpenOptions): Promise<void> {
+    return this.entries.changeNames('open', 'EEXIST', [path], async ([{ spot }]) => {
+      const chunkSize = options.chunkSize ?? spot.parent.chunkSize;
+      if (!fitsCommit(this.fs, { chunkSize }, content))
+        throw new DfsError('EFBIG', 'open', spot.path, 'the content does not fit one commit');
+      await storeFile(this.fs, spot, content, { ...options, exclusive: true });
+    });
+  }
+
   /** The content of a file as of one moment; undefined when it is too large for that. */
   async readSmall(path: PathLike): Promise<Buffer | undefined> {
     const content = await this.entries.read(path, 'open', { end: 'target', link: FileLink.CONTENT }, async (handle, tx, { small }) => {
@@ -67,7 +77,9 @@ export class PathFiles {
     };
     return ends.map((end) => {
       const entry = end?.links.every(holds) ? entries.get(end) : undefined;
-      return this.counted(entry && isFile(entry.inode) ? entry.small?.content : undefined);
+      const small = entry && isFile(entry.inode) ? entry.small : undefined;
+      // A file that was removed after its entry was read looks emptied.
+      return this.counted(small?.size === 0n && small.maxEpoch !== 0n ? undefined : small?.content);
     });
   }
 

@@ -10,6 +10,7 @@ export function refuse(): never {
 
 interface InTx {
   readonly tx?: Tx;
+  readonly unlessDestroyed?: boolean;
 }
 
 export class FakeArray implements ArrayObject {
@@ -68,7 +69,11 @@ export class FakeArray implements ArrayObject {
   }
 
   private async look<T>(name: string, options: InTx | undefined, look: (data: FakeData) => T): Promise<T> {
-    const now = (): T => look(this.container.data(this.oid));
+    const now = (): T => {
+      const data = this.container.data(this.oid);
+      if (options?.unlessDestroyed && data.punched) throw new DaosError('EP_OLD', 'the array was punched');
+      return look(data);
+    };
     if (options?.tx instanceof FakeTx) return options.tx.read(name, now);
     await this.container.call(name);
     return now();
@@ -98,9 +103,9 @@ export class FakeArray implements ArrayObject {
   }
   destroy = refuse;
 
-  /** It keeps no history. */
+  /** It keeps the last punch, and no data from before it. */
   life(): Promise<{ born: bigint; punched: bigint }> {
-    return Promise.resolve({ born: 0n, punched: 0n });
+    return Promise.resolve({ born: 0n, punched: this.container.data(this.oid).punched ?? 0n });
   }
   seek = refuse;
   statOf = refuse;

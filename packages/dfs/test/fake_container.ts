@@ -32,6 +32,8 @@ export interface FakeData {
   /** Content of a byte array. */
   file: Buffer;
   maxEpoch: bigint;
+  /** The epoch of the last punch of the whole object. */
+  punched?: bigint;
 }
 
 function keyText(key: Key): string {
@@ -280,6 +282,7 @@ class FakeObject implements DaosObject {
 
   punch(tx?: Tx): Promise<void> {
     return this.change('punch', tx, (data) => {
+      data.punched = this.container.hlc.get();
       data.dkeys.clear();
       data.file = Buffer.alloc(0);
     });

@@ -1,8 +1,10 @@
 import { randomBytes } from 'node:crypto';
 import { buffer } from 'node:stream/consumers';
+import { setTimeout } from 'node:timers/promises';
 
 import type { Container } from '@daos/client';
-import { dfsMount, dfsPromises, type Dfs } from '@daos/dfs';
+import { dfsHandleFromGlobal, dfsHandleToGlobal, dfsMount, dfsPromises, type Dfs, type DfsFile } from '@daos/dfs';
+import { jest } from '@jest/globals';
 
 /** Tests of files that lose their names while they are open, for a `describe` that has a system. */
 export function itKeepsOpenFiles(mounted: () => { dfs: Dfs; cont: Container }): void {
@@ -20,6 +22,50 @@ export function itKeepsOpenFiles(mounted: () => { dfs: Dfs; cont: Container }): 
     await expect(late.readOn(Buffer.alloc(4), 0)).rejects.toMatchObject({ code: 'ESTALE' });
     await expect(late.readRest(0)).rejects.toMatchObject({ code: 'ESTALE' });
     await Promise.all([whole.close(), late.close()]);
+  });
+
+  it.each(['S1', 'SX'])('gives the reads and sizes of a replaced file of class %s its old content', async (name) => {
+    const { dfs } = mounted();
+    const content = randomBytes(5 << 19);
+    await dfs.writeFile('/old', content, { class: name });
+    const files = await Promise.all([0, 1, 2, 3].map(() => dfs.open('/old')));
+    await dfs.remove('/old');
+    const into = Buffer.alloc(10);
+    expect([await files[0]!.read(into, content.length - 4), into.subarray(0, 4)]).toEqual([4, content.subarray(-4)]);
+    expect([await files[1]!.readx(into, [{ offset: 1 << 21, length: 10 }]), into]).toEqual([10, content.subarray(1 << 21, (1 << 21) + 10)]);
+    expect([await files[2]!.size(), (await files[3]!.statFrom(files[3]!.inode)).size]).toEqual([5n << 19n, 5n << 19n]);
+  });
+
+  it('returns no zeros, early end or size from what was written to a removed file', async () => {
+    const { dfs } = mounted();
+    await dfs.writeFile('/written on', randomBytes(5000));
+    const [late, ...files] = await Promise.all([0, 1, 2, 3].map(() => dfs.open('/written on', { access: 'rw' })));
+    await dfs.remove('/written on');
+    await late!.write(Buffer.from('!'), 9);
+    for (const call of [() => files[0]!.read(Buffer.alloc(10), 0), () => files[1]!.read(Buffer.alloc(10), 100), () => files[2]!.size()])
+      await expect(call()).rejects.toMatchObject({ code: 'ESTALE' });
+  });
+
+  it('fails with ESTALE once the removal is aggregated, and reads a renamed file', async () => {
+    const { dfs } = mounted();
+    await Promise.all(['/forgotten', '/moving'].map((path) => dfs.writeFile(path, 'old')));
+    const [forgotten, moving] = [await dfs.open('/forgotten'), await dfs.open('/moving')];
+    await Promise.all([dfs.remove('/forgotten'), dfs.rename('/moving', '/moved')]);
+    while ((await forgotten.array.life()).punched !== 0n) await setTimeout(1000);
+    for (const file of [forgotten, (await dfsHandleFromGlobal(dfs, dfsHandleToGlobal(dfs, forgotten))) as DfsFile])
+      await expect(file.read(Buffer.alloc(10), 0)).rejects.toMatchObject({ code: 'ESTALE' });
+    expect(await moving.read(Buffer.alloc(10), 0)).toBe(3);
+  }, 240_000);
+
+  it('asks for no removal at the end or in a hole of a file that exists', async () => {
+    const { dfs } = mounted();
+    await using file = await dfs.open('/with hole', { access: 'rw', create: true });
+    const life = jest.spyOn(file.array, 'life');
+    const stat = jest.spyOn(file, 'stat');
+    expect(await file.read(Buffer.alloc(10), 0)).toBe(0);
+    await file.write(Buffer.from('x'), 99);
+    const lengths = [await file.read(Buffer.alloc(100), 0), await file.read(Buffer.alloc(200), 0), await file.read(Buffer.alloc(9), 100)];
+    expect([lengths, await file.size(), life.mock.calls, stat.mock.calls]).toEqual([[100, 100, 0], 100n, [], []]);
   });
 
   it('takes no file for removed that was emptied, by this release or by a punch alone', async () => {

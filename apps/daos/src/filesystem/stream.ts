@@ -103,7 +103,7 @@ async function writeOut(context: VerbContext, mounts: Mounts, text: string): Pro
 
 async function readPiece(file: DfsFile, offset: number): Promise<Buffer> {
   const into = Buffer.allocUnsafe(PIECE_BYTES);
-  return into.subarray(0, await file.readOn(into, offset));
+  return into.subarray(0, await file.read(into, offset));
 }
 
 /** Stores standard input as a file. A failure leaves no part of it. Returns its bytes. */

@@ -32,7 +32,7 @@ import { countStored, statArray, statOfGroups, type ArrayStat } from './array_st
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';
 import { integerKey } from '../keys.js';
 import { readOptions, sessionFlagsOf, writeOptions } from '../tx.js';
-import type { ArrayObject, ArrayReadOptions, OpOptions, Tx } from '../types.js';
+import type { ArrayObject, ArrayReadOptions, ArraySizeOptions, OpOptions, Tx } from '../types.js';
 
 type ArrayOptions = OpOptions & { tx?: Tx };
 
@@ -145,7 +145,7 @@ export class ClientArray implements ArrayObject, ArrayShape {
     const io = ios[i] as ChunkIo;
     const iod: Iod = { akey: ARRAY_AKEY, type: IodType.ARRAY, size: this.cellSize, recxs: io.recxs };
     const buffer = io.bytes === into.length ? into : into.subarray(io.offset, io.offset + io.bytes);
-    const [found] = await dcObjFetch(this.dc, chunkKey(io.dkey), [iod], [buffer], opOf(options, this.at));
+    const [found] = await dcObjFetch(this.dc, chunkKey(io.dkey), [iod], [buffer], this.readOf(options));
     present[i] = found?.present ?? NO_RECXS;
   }
 
@@ -205,12 +205,15 @@ export class ClientArray implements ArrayObject, ArrayShape {
   }
 
   /** Index behind the last cell that was written. */
-  async getSize(options: ArrayOptions = {}): Promise<bigint> {
+  async getSize(options: ArraySizeOptions = {}): Promise<bigint> {
     return (await this.stat(options)).size;
   }
 
-  async stat(options: ArrayOptions = {}): Promise<ArrayStat> {
-    return statArray(this.dc, this, opOf(options, this.at));
+  async stat(options: ArraySizeOptions = {}): Promise<ArrayStat> {
+    const stat = await statArray(this.dc, this, this.readOf(options));
+    // During an upgrade, an engine that ignores the option may have replied.
+    if (options.unlessDestroyed && stat.size === 0n && stat.maxEpoch !== 0n) throw this.mayBeDestroyed();
+    return stat;
   }
 
   statOf(state: ObjectState): ArrayStat & { isInFirstGroup: boolean } {
@@ -254,6 +257,15 @@ export class ClientArray implements ArrayObject, ArrayShape {
 
   async [Symbol.asyncDispose](): Promise<void> {
     if (!this.dc.isClosed) await this.close();
+  }
+
+  private readOf({ signal, timeoutMs, tx, unlessDestroyed }: ArraySizeOptions): ObjOptions {
+    if (unlessDestroyed && this.dc.cont.pool.system.hidesPunches) throw this.mayBeDestroyed();
+    return readOptions(tx ?? this.at, { signal, timeoutMs, unlessPunched: unlessDestroyed } as OpOptions);
+  }
+
+  private mayBeDestroyed(): DaosError {
+    return new DaosError('EP_OLD', `array ${objectIdToString(this.oid)} may have been destroyed`);
   }
 
   /** `bytes` undefined: the ranges need no buffer. */

@@ -1,10 +1,11 @@
 import { isUint8Array } from 'node:util/types';
 
 import type { ArrayObject, OpOptions, SmallArray, Tx } from '@daos/client';
-import { isDaosError, type Epoch, type Recx } from '@daos/common';
+import type { Epoch, Recx } from '@daos/common';
 
 import { DfsError, RolledBack, dfsCall, unless } from '../error.js';
 import { objectLife, type FileSystem } from '../file_system.js';
+import { FileReader, type ContentRead } from './file_reader.js';
 import { DfsHandle, type EntryPlace } from './handle.js';
 import type { Inode } from '../layout.js';
 import { effectiveTimes, statOfFile, statOfInode, type DfsStat } from '../stat.js';
@@ -23,8 +24,6 @@ const ACCESS_MODES: readonly FileAccess[] = ['r', 'w', 'rw'];
 const OFFSET_MAX = 2n ** 63n - 1n;
 /** Reading more could take longer than the store keeps what is overwritten meanwhile. */
 const READ_AT_ONCE_MAX = 1_048_576n;
-/** A truncation is a punch too, and a writer that keeps truncating a file must not stall its readers. */
-const READS_MAX = 4;
 /** Length of a punch that means "to the end, and set the size". */
 export const PUNCH_TO_END = 2n ** 64n - 1n;
 
@@ -49,6 +48,9 @@ export function checkedAccess(access: FileAccess | undefined, path: string): Fil
 /**
  * An open regular file. Writes are durable and visible to all readers when their promise resolves. A write or read
  * that spans chunks runs as one operation per chunk, in parallel, and is not atomic as a whole.
+ *
+ * After the file is removed or replaced, reads and sizes are those of its old content for as long as the servers keep that. They fail with
+ * ESTALE afterwards, and when any client has written to it since.
  */
 export class DfsFile extends DfsHandle {
   readonly chunkSize: number;
@@ -56,8 +58,8 @@ export class DfsFile extends DfsHandle {
   readonly array: ArrayObject;
   /** In any other generation of the container it only reads. */
   private readonly generation = this.fs.container.generation?.signal;
-  /** The latest punch of its object after which it was found to exist. */
-  private survivedPunch: Epoch = 0n;
+  /** @internal */
+  readonly reader: FileReader;
 
   constructor(
     fs: FileSystem,
@@ -68,6 +70,12 @@ export class DfsFile extends DfsHandle {
     super(fs, place, opened);
     this.chunkSize = fs.chunkSizeOf(opened);
     this.array = fs.openFileArray(opened, access === 'r' ? 'ro' : 'rw');
+    this.reader = new FileReader(fs, {
+      path: place.path,
+      array: this.array,
+      isReadOnly: access === 'r',
+      isKnownToExist: () => this.isKnownToExist(),
+    });
   }
 
   /**
@@ -75,20 +83,15 @@ export class DfsFile extends DfsHandle {
    * beyond the end of the file are left as they are. EPERM for a write-only handle. `onHoles` is called when holes were read.
    */
   async read(into: Uint8Array, offset: Offset, onHoles?: () => void): Promise<number> {
-    if (this.access === 'w') throw new DfsError('EPERM', 'read', this.path, 'opened for writing only');
+    this.requireRead();
     const range = this.range('read', offset, BigInt(into.length));
-    if (into.length === 0) return 0;
-    const { bytesRead } = await dfsCall('read', this.path, () => this.array.read(range, into, onHoles && { onHoles }));
-    this.fs.metrics?.transferred('READ', bytesRead);
-    return bytesRead;
+    return into.length === 0 ? 0 : this.readRanges(into, range, onHoles);
   }
 
   /** As `read`, of several ranges that fill `into` exactly, one after the other. Returns how many bytes lay below the end of the file. */
   async readx(into: Uint8Array, ranges: readonly FileRange[]): Promise<number> {
-    if (this.access === 'w') throw new DfsError('EPERM', 'read', this.path, 'opened for writing only');
-    const { bytesRead } = await dfsCall('read', this.path, () => this.array.read(this.ranges('read', ranges), into));
-    this.fs.metrics?.transferred('READ', bytesRead);
-    return bytesRead;
+    this.requireRead();
+    return this.readRanges(into, this.ranges('read', ranges));
   }
 
   /** As `write`, to several ranges that use up `data` exactly. */
@@ -98,48 +101,30 @@ export class DfsFile extends DfsHandle {
     this.fs.metrics?.transferred('WRITE', data.length);
   }
 
-  /**
-   * As `read`, also when the file is removed or replaced: it is read as it was then, for as long as servers keep that. ESTALE afterwards, and when
-   * somebody has written on.
-   */
+  /** @deprecated The same as `read`. */
   readOn(into: Uint8Array, offset: Offset): Promise<number> {
-    return this.betweenPunches(async () => {
-      const found = { hasHoles: false };
-      const length = await this.read(into, offset, () => (found.hasHoles = true));
-      if (into.length === 0 || (length > 0 && !found.hasHoles)) return length;
-      const removal = await this.removal();
-      if (removal !== undefined) return this.readBefore(removal, into, offset);
-      if (length === 0) await this.checkEnd(offset);
-      return length;
-    });
+    return this.read(into, offset);
   }
 
-  /**
-   * For who reads a whole file with `read`, and has met its end at `end`. A file that is removed or replaced reads as an empty one there: ESTALE
-   * then.
-   */
+  /** @deprecated `read` returns no early end. ESTALE if the file, whose end was met at `end`, is removed or replaced. */
   async checkEnd(end: Offset): Promise<void> {
     const { size, maxEpoch } = await dfsCall('read', this.path, () => this.array.stat());
     if (size > 0n || (maxEpoch === 0n && BigInt(end) === 0n)) return;
-    if (!(await this.isKnownToExist())) throw this.stale('read');
+    if (!(await this.isKnownToExist())) throw this.reader.stale('read');
   }
 
-  /** All from `offset` on, as `readOn` finds it. */
-  readRest(offset: number): Promise<Buffer> {
-    return this.betweenPunches(async () => {
-      const content = Buffer.alloc(Math.max(0, Number(await this.size()) - offset));
-      const found = { hasHoles: false };
-      const length = await this.read(content, offset, () => (found.hasHoles = true));
-      if (length > 0 && length === content.length && !found.hasHoles) return content;
-      const removal = await this.removal();
-      if (removal !== undefined) {
-        const before = Buffer.alloc(Math.max(0, Number((await this.statBefore(removal)).size) - offset));
-        await this.readBefore(removal, before, offset);
-        return before;
-      }
-      if (length === 0 || length < content.length) await this.checkEnd(offset + content.length);
-      return content.subarray(0, length);
+  /** Everything from `offset` on. */
+  async readRest(offset: number): Promise<Buffer> {
+    this.requireRead();
+    const content = await this.readContent('read', async (options) => {
+      const into = Buffer.alloc(Math.max(0, Number(await this.array.getSize(options)) - offset));
+      const range = this.range('read', offset, BigInt(into.length));
+      const { bytesRead } = into.length === 0 ? { bytesRead: 0 } : await this.array.read(range, into, options);
+      return { value: into.subarray(0, bytesRead), isComplete: false };
     });
+    this.fs.metrics?.count('GETSIZE');
+    if (content.length > 0) this.fs.metrics?.transferred('READ', content.length);
+    return content;
   }
 
   /** @deprecated A `Vfs` follows open files by itself. What has become of a file whose entry is gone, as far as its object tells. */
@@ -150,17 +135,17 @@ export class DfsFile extends DfsHandle {
     return { kind: 'renamed', seen: { ms: performance.now(), epoch: born > seen.epoch ? born : seen.epoch } };
   }
 
-  /** As `read`, of what it held until it was removed at an epoch. ESTALE as of `readOn`. */
+  /** As `read`, of what it held until it was removed at an epoch. */
   async readBefore(removal: Epoch, into: Uint8Array, offset: Offset): Promise<number> {
     const range = this.range('read', offset, BigInt(into.length));
-    const { bytesRead } = await this.before(removal, 'read', (tx) => this.array.read(range, into, { tx }));
+    const { bytesRead } = await this.reader.before(removal, 'read', (tx) => this.array.read(range, into, { tx }));
     this.fs.metrics?.transferred('READ', bytesRead);
     return bytesRead;
   }
 
   /** Attributes as it was opened, with the size that it had until it was removed at an epoch. That counts as its last write. */
   async statBefore(removal: Epoch): Promise<DfsStat> {
-    const size = await this.before(removal, 'stat', (tx) => this.array.getSize({ tx }));
+    const size = await this.reader.before(removal, 'stat', (tx) => this.array.getSize({ tx }));
     return statOfInode(this.inode, effectiveTimes(this.inode, removal), { epoch: removal }, size, this.chunkSize);
   }
 
@@ -191,7 +176,7 @@ export class DfsFile extends DfsHandle {
   }
 
   async size(): Promise<bigint> {
-    const size = await dfsCall('stat', this.path, () => this.array.getSize());
+    const size = await this.readContent('stat', async (options) => ({ value: await this.array.getSize(options), isComplete: false }));
     this.fs.metrics?.count('GETSIZE');
     return size;
   }
@@ -262,7 +247,11 @@ export class DfsFile extends DfsHandle {
   }
 
   protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx, small?: SmallArray): Promise<DfsStat> {
-    const [own, array] = await Promise.all([inode, small ?? this.array.stat(tx && { tx })]);
+    const read: ContentRead<Omit<SmallArray, 'content'>> = async (options) => ({
+      value: await this.array.stat(options),
+      isComplete: false,
+    });
+    const [own, array] = await Promise.all([inode, small ?? (tx ? this.array.stat({ tx }) : this.reader.read('stat', read))]);
     return statOfFile(own, array, this.chunkSize);
   }
 
@@ -276,25 +265,21 @@ export class DfsFile extends DfsHandle {
     await Promise.all([super.close(), this.array.close()]);
   }
 
-  /**
-   * A rollback can bring a removed file back after a read has found no data, and before it asks why. So a read is repeated when it learns
-   * of a punch that the file has survived.
-   */
-  private async betweenPunches<T>(read: () => Promise<T>): Promise<T> {
-    for (let reads = 1; ; reads++) {
-      const known = this.survivedPunch;
-      const result = await read();
-      if (this.survivedPunch === known || reads === READS_MAX) return result;
-    }
+  private readContent<T>(syscall: string, read: ContentRead<T>): Promise<T> {
+    return dfsCall(syscall, this.path, () => this.reader.read(syscall, read));
   }
 
-  /** Epoch at which it was removed, if that is known. */
-  private async removal(): Promise<Epoch | undefined> {
-    const { punched, isPunched } = await dfsCall('stat', this.path, () => objectLife(this.array.life()));
-    // earlier releases have emptied files by a punch alone
-    if (isPunched && !(await this.isKnownToExist())) return punched;
-    if (punched > this.survivedPunch) this.survivedPunch = punched;
-    return undefined;
+  private async readRanges(into: Uint8Array, ranges: Recx | Recx[], onHoles?: () => void): Promise<number> {
+    const found = { hasHoles: false };
+    const length = await this.readContent('read', async ({ tx, unlessDestroyed = false }) => {
+      found.hasHoles = false;
+      const holes = (): void => void (found.hasHoles = true);
+      const { bytesRead } = await this.array.read(ranges, into, tx ? { tx, onHoles: holes } : { unlessDestroyed, onHoles: holes });
+      return { value: bytesRead, isComplete: bytesRead === into.length && !(found.hasHoles as boolean) };
+    });
+    if (found.hasHoles) onHoles?.();
+    this.fs.metrics?.transferred('READ', length);
+    return length;
   }
 
   /** True when its entry is found, or this client keeps it open without one. */
@@ -303,18 +288,6 @@ export class DfsFile extends DfsHandle {
     const isKept = async (): Promise<boolean> => (await open?.locate(this.fs)) !== undefined || this.fs.orphans.owns(this.oid);
     if (open && (await dfsCall('stat', this.path, isKept))) return true;
     return (await unless(['ENOENT'], this.stat())) !== undefined;
-  }
-
-  private before<T>(removal: Epoch, syscall: string, read: (tx: Tx) => Promise<T>): Promise<T> {
-    return dfsCall(syscall, this.path, () =>
-      this.fs.beforeRemoval(this.array, removal, read).catch((error: unknown) => {
-        throw isDaosError(error, 'EP_OLD') ? this.stale(syscall, error) : error;
-      }),
-    );
-  }
-
-  private stale(syscall: string, cause?: unknown): DfsError {
-    return new DfsError('ESTALE', syscall, this.path, 'the file was removed or replaced while it was open', { cause });
   }
 
   /** For a modification that begins with a read, which may be the first request in a new generation. */
@@ -326,6 +299,10 @@ export class DfsFile extends DfsHandle {
       this.requireWrite(syscall);
       throw error;
     }
+  }
+
+  private requireRead(): void {
+    if (this.access === 'w') throw new DfsError('EPERM', 'read', this.path, 'opened for writing only');
   }
 
   private requireWrite(syscall: string): void {

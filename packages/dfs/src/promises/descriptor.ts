@@ -78,9 +78,9 @@ export class Descriptor {
 
   async read(into: Uint8Array, position: Position): Promise<number> {
     const file = this.readable();
-    if (position !== undefined) return file.readOn(into, position);
+    if (position !== undefined) return file.read(into, position);
     return this.turn.run(async () => {
-      const count = await file.readOn(into, this.offset);
+      const count = await file.read(into, this.offset);
       this.offset += count;
       return count;
     });

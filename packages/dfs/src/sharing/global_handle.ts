@@ -95,7 +95,9 @@ export function dfsHandleFromGlobal(dfs: Dfs, bytes: Uint8Array, access?: FileAc
     }
     const place = { folder: dfs.fs.openDirectoryObject(leaf.parent), name: Buffer.from(leaf.name), path: leaf.path };
     const found = { inode: decodeInode(leaf.inode), target: leaf.target && Buffer.from(leaf.target) };
-    return dfs.root.handleOf(place, found, access ?? (leaf.access as FileAccess));
+    const handle = dfs.root.handleOf(place, found, access ?? (leaf.access as FileAccess));
+    if (handle instanceof DfsFile) handle.reader.distrust();
+    return handle;
   });
 }
 

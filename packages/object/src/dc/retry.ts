@@ -25,6 +25,8 @@ export interface ObjOptions {
   readonly inSession?: ((epoch: Epoch) => void) | undefined;
   /** With `inSession`: `ObjFlag.LEASED` and `ObjFlag.GRANTED`. */
   readonly sessionFlags?: number | undefined;
+  /** Of reads: see `ObjFlag.UNLESS_PUNCHED`. */
+  readonly unlessPunched?: boolean | undefined;
 }
 
 export const OPERATION_TIMEOUT_MS = 60_000;
@@ -248,7 +250,8 @@ class Attempts<Req, Rep extends ObjAnswer> {
     const { call, failures, lastError } = this;
     // No target has seen the ID that replaces a refused one.
     const resend = call.write && failures > 0 && !isIdRefused(lastError) ? ObjFlag.RESEND : 0;
-    const flags = call.flags | resend | (failures >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0);
+    const guard = call.options.unlessPunched ? ObjFlag.UNLESS_PUNCHED : 0;
+    const flags = call.flags | resend | guard | (failures >= STARVING_AFTER ? ObjFlag.MAYBE_STARVE : 0);
     const enqueueId = lastError instanceof Overloaded ? lastError.enqueueId : 0;
     return call.obj.head({
       shard,

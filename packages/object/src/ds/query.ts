@@ -5,6 +5,7 @@ import type { EcStripe, VosObjectLife, VosQueryResult } from '@daos/vos';
 
 import type { ObjAnswer } from '../rpc.js';
 import { readBound } from './bound.js';
+import { refuseIfPunched } from './punched.js';
 import { answerOf, checkKey, type AdmittedRead, type ObjTarget, type ReadRequest } from './target.js';
 
 interface QueryKeys {
@@ -45,6 +46,7 @@ function query(admitted: AdmittedRead, request: ReadRequest, keys: QueryKeys, st
   const { dkey, akey } = keys;
   const of = (flags & QueryFlag.RECX) !== 0 ? stripe : undefined;
   const result = container.queryKey({ oid, flavours, epoch, flags, dkey, akey, stripe: of, mayFindNothing: true }, dtx);
+  refuseIfPunched(admitted, request.input.head);
   return queryOut(admitted, flags, result);
 }
 

@@ -20,6 +20,8 @@ export const ObjFlag = {
   CHECK_EXISTENCE: 1 << 12,
   /** The client has retried ten times or more. */
   MAYBE_STARVE: 1 << 15,
+  /** Not in DAOS: a query, or a fetch that finds less than it asks for, fails with DER_EP_OLD if the object was punched as a whole. */
+  UNLESS_PUNCHED: 1 << 16,
   /** Not in DAOS: the client's pool map has a `novelty`, and the client's layouts allow for that. */
   KNOWS_LAYOUTS: 1 << 17,
   /** Not in DAOS: the client keeps the bounds of arrays. Without `NOT_AFTER`, an epoch in the head is one at which the bound covered the dkey. */

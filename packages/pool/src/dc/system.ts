@@ -24,6 +24,8 @@ export interface DcSystem {
   readonly hlc: Hlc;
   /** The latest timestamp that has come from a server. Absent where `hlc` follows the servers' clocks. */
   serverTime?(): bigint;
+  /** Its servers run 0.7.0 or earlier, and ignore `ObjFlag.UNLESS_PUNCHED`. */
+  readonly hidesPunches?: boolean;
   /** Absent when nobody wants to know. */
   readonly meter?: RequestMeter | undefined;
   /** Ranks of the system's engines. */

@@ -38,7 +38,7 @@ export class DfsSource implements SourceFile {
       if (first === undefined || first[1] - first[0] < this.content.length) await this.requireNamed();
       return this.content.subarray(offset).copy(into);
     }
-    const length = await this.file.readOn(into, offset);
+    const length = await this.file.read(into, offset);
     if (length < into.length) await this.requireNamed();
     return length;
   }

@@ -1,4 +1,4 @@
-import { S_IFDIR, S_IFMT, type DfsDirectory, type FoundEntry } from '@daos/dfs';
+import { S_IFDIR, S_IFMT, isDfsError, type DfsDirectory, type FoundEntry } from '@daos/dfs';
 import { forEachLimit } from '@daos/gurt';
 
 import type { DFS_LISTING } from '../../api/functions/dfs.js';
@@ -87,7 +87,12 @@ async function withEntries<T>(
   const results: (T | undefined)[] = [];
   await forEachLimit([...names.entries()], ENTRIES_IN_FLIGHT, async ([i, name]) => {
     const found = await directory.find(name, 'readdir');
-    results[i] = found && (await use(name, found));
+    try {
+      results[i] = found && (await use(name, found));
+    } catch (error) {
+      // It was removed just now.
+      if (!isDfsError(error, 'ESTALE')) throw error;
+    }
   });
   return results.filter((result) => result !== undefined);
 }

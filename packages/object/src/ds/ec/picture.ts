@@ -6,6 +6,7 @@ import { pictureOf } from '../../ec/picture.js';
 import { Stripes } from '../../ec/stripes.js';
 import type { ObjAnswer, ObjHead, ObjIod } from '../../rpc.js';
 import { iodsOf } from '../iods.js';
+import { refuseIfPunched } from '../punched.js';
 import { answerOf, type ObjTarget } from '../target.js';
 import { Layers, withParity } from './layers.js';
 
@@ -33,6 +34,7 @@ export function servePicture(target: ObjTarget, request: RpcRequest<PictureIn>):
       { oid, flavours, epoch, flags: 0, dkey: input.dkey, iods: wanted, sizeOnly: true, withHoles: true, bytesMax: DATA_BYTES_MAX },
       admitted.dtx,
     );
+    refuseIfPunched(admitted, input.head);
     return { output: { ...answerOf(admitted, epoch), iods: iods.map((iod, i) => iodOut(stripes, iod, found[i])) } };
   });
 }

@@ -10,6 +10,7 @@ import { iodRecords } from '../../chunks.js';
 import { ObjFlag, type ObjFetchOut, type ObjUpdateIn } from '../../rpc.js';
 import { dataOf, fetchedIodReply } from './fetch_reply.js';
 import { iodsOf, verifyKeys } from '../iods.js';
+import { refuseIfPunched } from '../punched.js';
 import { answerOf, type AdmittedRead, type ObjTarget } from '../target.js';
 
 type FetchRequest = Pick<RpcRequest<ObjUpdateIn>, 'input' | 'hlc' | 'peer'>;
@@ -94,6 +95,7 @@ function reply({ target, request, admitted, iods, sizeOnly, loans, checksummer, 
   try {
     if ((flags & ObjFlag.TAKES_PARTS) === 0) checkWhole(list);
     if ((flags & ObjFlag.OF_THIS_EPOCH) !== 0) checkEpoch(list, iods, admitted.epoch);
+    if ((flags & ObjFlag.UNLESS_PUNCHED) !== 0 && !hasAllRecords(list, iods)) refuseIfPunched(admitted, request.input.head);
     const out = list.map((found, i) => {
       const iod = iods[i];
       if (!iod) throw new DaosError('IO', 'more results than descriptors');
@@ -108,12 +110,13 @@ function reply({ target, request, admitted, iods, sizeOnly, loans, checksummer, 
   }
 }
 
+function hasAllRecords(list: readonly VosFetchedIod[], iods: readonly Iod[]): boolean {
+  return list.every(({ pieces }, i) => pieces.reduce((sum, { recx }) => sum + recx.nr, 0n) === BigInt(iodRecords(iods[i] as Iod)));
+}
+
 /** DER_FETCH_AGAIN unless all records are there, as they were written at an epoch. */
 function checkEpoch(list: readonly VosFetchedIod[], iods: readonly Iod[], epoch: Epoch): void {
-  const isWhole = list.every(({ pieces }, i) => {
-    const records = pieces.reduce((sum, { recx }) => sum + recx.nr, 0n);
-    return pieces.every((piece) => piece.epoch === epoch) && records === BigInt(iodRecords(iods[i] as Iod));
-  });
+  const isWhole = hasAllRecords(list, iods) && list.every(({ pieces }) => pieces.every((piece) => piece.epoch === epoch));
   if (!isWhole) throw new DaosError('FETCH_AGAIN', `the data written at epoch ${epoch} has since been overwritten`);
 }
 
