@@ -1,6 +1,7 @@
 // Frozen samples of records that containers hold. They must stay readable: add new ones, and never edit these.
 import type { DaosObject, Transaction } from '@daos/client';
 
+import { decodeLocks, encodeLocks } from '../src/locks/lock_record.js';
 import { keepDirectoryTimes, modifiedEpochOf } from '../src/directory_times.js';
 import { xattrKey } from '../src/entry.js';
 import {
@@ -138,4 +139,12 @@ describe('version 1 of the records of the version history', () => {
     expect([KEPT_XATTR, String(encodeKept(record)), decodeKept(Buffer.from(sample))]).toEqual(['daos.version', sample, record]);
     expect(() => decodeKept(Buffer.from(sample.replace(':1,', ':2,')))).toThrow(/later release/);
   });
+});
+
+it('the record of a lock whose file may be closed is read and written as 0.8.0 does', () => {
+  const stored =
+    '{"locks":[{"owner":"1f\\u00001f","kind":"flock","isExclusive":true,"start":"0","end":"9223372036854775807","pid":7,"session":"ab","closing":{"asked":2,"answered":1}}]}';
+  const record = decodeLocks(Buffer.from(stored));
+  expect(record.locks).toMatchObject([{ owner: '1f', handle: '1f', closing: { asked: 2, answered: 1 } }]);
+  expect(encodeLocks(record).toString()).toBe(stored);
 });

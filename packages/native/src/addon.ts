@@ -21,6 +21,7 @@ interface Addon {
   fuseUnmount(directory: string): void;
   fuseReceive(fd: number, into: Uint8Array): number;
   fuseSend(fd: number, parts: readonly Uint8Array[]): number;
+  fuseSendTruncated(fd: number, message: Uint8Array): Promise<number>;
   galoisMultiply(rows: Uint8Array, sources: readonly Uint8Array[], targets: readonly Uint8Array[]): void;
   read(fd: number, offset: number, into: Uint8Array): Promise<number>;
   readNow(fd: number, offset: number, into: Uint8Array): number;

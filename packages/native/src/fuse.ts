@@ -145,9 +145,14 @@ export class FuseDevice {
         error && error.code !== 'ENOENT' && this.isOpen ? reject(error) : resolve(!error || !this.isOpen),
       );
     });
-    const settled = done.catch(() => undefined).finally(() => this.notifying.delete(settled));
-    this.notifying.add(settled);
-    return done;
+    return this.awaitedAtUnmount(done);
+  }
+
+  /** As `notify`, of a message whose last byte is withheld: the kernel acts on the rest, and then fails to read that byte. */
+  async notifyTruncated(message: Uint8Array): Promise<void> {
+    const errno = this.isOpen ? await this.awaitedAtUnmount(addon().fuseSendTruncated(this.fd, message)) : 0;
+    const isExpected = errno === 0 || errno === constants.errno.EFAULT || errno === constants.errno.ENOENT;
+    if (!isExpected && this.isOpen) throw new Error(`the kernel rejected a FUSE notification: errno ${errno}`);
   }
 
   /** Settles when no notification is on its way. Before that the device must not be closed: a waiting one would keep it. */
@@ -191,6 +196,12 @@ export class FuseDevice {
   /** Passes the requests that the kernel has queued to the handler before it returns. */
   receiveQueued(): void {
     this.receive(QUEUED_REQUESTS_MAX);
+  }
+
+  private awaitedAtUnmount<T>(done: Promise<T>): Promise<T> {
+    const settled = done.catch(() => undefined).finally(() => this.notifying.delete(settled));
+    this.notifying.add(settled);
+    return done;
   }
 
   private receive(count: number): void {

@@ -10,10 +10,13 @@ import type { LockRequests } from './locks/requests.js';
 import type { Mounted } from './mounted.js';
 import { O_ACCMODE, O_DIRECT, O_RDONLY, O_TRUNC, O_WRONLY, WRITES_THROUGH } from './open_flags.js';
 import type { Space } from './space.js';
+import { Truncations } from './truncations.js';
 
 /** Of a write: it comes from the kernel's page cache; its caller may not keep set-ID bits. */
 const FROM_CACHE = 1;
 const DROPS_SET_ID = 4;
+/** `FUSE_READ_LOCKOWNER`, which only a read past the page cache has. */
+const READ_IS_DIRECT = 2;
 const SEEK_DATA = 3;
 const FALLOC_KEEP_SIZE = 1;
 const FALLOC_PUNCH_HOLE = 2;
@@ -23,6 +26,8 @@ type Reply = Answer | Promise<Answer>;
 
 /** Requests about the content of files. */
 export class DataRequests {
+  private readonly truncations = new Truncations();
+
   constructor(
     private readonly mounted: Mounted,
     private readonly locks: LockRequests,
@@ -72,7 +77,12 @@ export class DataRequests {
     const offset = request.u64();
     const into = request.room(request.u32());
     const length = await this.mounted.vfs.read(file, into, offset);
-    return length === into.length ? into : into.subarray(0, length);
+    if (length === into.length) return into;
+    // With the write-back cache, the kernel takes a short read for a hole.
+    const fillsPages = (request.u32() & READ_IS_DIRECT) === 0 && !this.mounted.source.writesBack;
+    if (fillsPages && this.truncations.refuses({ node: request.node, offset, wantedBytes: into.length }, length))
+      throw new ErrnoError('EAGAIN', 'a read-ahead beyond the end of a truncated file');
+    return into.subarray(0, length);
   }
 
   private write(request: Request): Reply {

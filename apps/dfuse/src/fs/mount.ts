@@ -68,6 +68,7 @@ export class Mount {
         prune: async (nodes) => session()?.prune(nodes),
         forgetAttributes: async (node) => (await session()?.forgetAttributes(node)) ?? true,
         forgetContent: async (...range) => session()?.forgetContent(...range),
+        extendSize: async (node, size) => session()?.extendSize(node, size),
         receiveReleases: async (node) => session()?.receiveReleases(node),
         features: () => session()?.features ?? NO_FEATURES,
         counts: () => session()?.counts() ?? {},

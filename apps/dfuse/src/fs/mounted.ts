@@ -165,7 +165,7 @@ export class Mounted {
   }
 }
 
-function kernelCacheOf({ number, surroundings: { notifier } }: MountSource): KernelCache {
+function kernelCacheOf({ number, writesBack, surroundings: { notifier } }: MountSource): KernelCache {
   const nodeOf = (id: NodeId): bigint => kernelNodeOf(number, id);
   const logged = <T>(notifying: Promise<T>): Promise<T | undefined> =>
     notifying.catch((error: unknown) => void log.warn(`failed to invalidate the kernel's cache: ${errorMessage(error)}`));
@@ -174,6 +174,7 @@ function kernelCacheOf({ number, surroundings: { notifier } }: MountSource): Ker
     expireName: (parent, name) => logged(notifier.expireName(nodeOf(parent), name)),
     invalidateAttributes: (id) => logged(notifier.forgetAttributes(nodeOf(id))),
     invalidatePages: (id, offset, length) => logged(notifier.forgetContent(nodeOf(id), offset, length)),
+    extendSize: writesBack ? undefined : (id, size) => logged(notifier.extendSize(nodeOf(id), size)),
     async prune(nodes) {
       if (canPrune && nodes.length > 0) await notifier.prune(nodes.map(({ node }) => nodeOf(node))).catch(() => (canPrune = false));
       if (canPrune) return;

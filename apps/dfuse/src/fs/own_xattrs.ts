@@ -28,6 +28,7 @@ export interface Notifier {
   /** Resolves with false when the kernel does not know the node. */
   forgetAttributes(node: bigint): Promise<boolean>;
   forgetContent(node: bigint, offset?: bigint, length?: number): Promise<void>;
+  extendSize(node: bigint, size: bigint): Promise<void>;
   /** See `Session.receiveReleases`. */
   receiveReleases(node: bigint): Promise<void>;
   features(): KernelFeatures;

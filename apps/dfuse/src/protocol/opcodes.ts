@@ -44,7 +44,7 @@ export const Opcode = {
 } as const;
 
 /** What the kernel is told without having asked. */
-export const Notification = { INVAL_INODE: 2, INVAL_ENTRY: 3, PRUNE: 9 } as const;
+export const Notification = { INVAL_INODE: 2, INVAL_ENTRY: 3, STORE: 4, PRUNE: 9 } as const;
 
 /** What both sides can do; told in INIT. */
 export const InitFlag = {

@@ -127,6 +127,19 @@ export class Session {
     await this.notify(Notification.INVAL_INODE, new ReplyWriter(24).u64(node).u64(offset).u64(BigInt(length)).bytes);
   }
 
+  /**
+   * Makes the kernel's size of a file at least `size`. FUSE has no notification for that alone, but `fuse_notify_store` extends the size
+   * before it copies the data. So this announces the file's last byte and withholds it: a byte that was sent could overwrite a newer one.
+   */
+  async extendSize(node: bigint, size: bigint): Promise<void> {
+    const body = new ReplyWriter(24)
+      .u64(node)
+      .u64(size - 1n)
+      .u32(1)
+      .u32(0).bytes;
+    await this.device.notifyTruncated(notification(Notification.STORE, body, 1));
+  }
+
   /** Makes the kernel forget what no program uses of these nodes. Rejects with EINVAL on kernels before FUSE 7.45. */
   async prune(nodes: readonly bigint[]): Promise<void> {
     const body = new ReplyWriter(16 + 8 * nodes.length).u32(nodes.length).u32(0).u64(0n);
@@ -163,11 +176,7 @@ export class Session {
 
   /** What the kernel does not know any more is no failure. */
   private notify(code: number, body: Buffer): Promise<boolean> {
-    const header = new ReplyWriter(16)
-      .u32(16 + body.length)
-      .u32(code)
-      .u64(0n).bytes;
-    return this.device.notify(Buffer.concat([header, body]));
+    return this.device.notify(notification(code, body));
   }
 
   private receive(bytes: Buffer): void {
@@ -314,4 +323,12 @@ export class Session {
       .u16(0)
       .u32(offered2 & InitFlag2.DIRECT_IO_ALLOW_MMAP).bytes;
   }
+}
+
+function notification(code: number, body: Buffer, withheldBytes = 0): Buffer {
+  const header = new ReplyWriter(16)
+    .u32(16 + body.length + withheldBytes)
+    .u32(code)
+    .u64(0n).bytes;
+  return Buffer.concat([header, body]);
 }

@@ -4,6 +4,7 @@ import { getLogger, systemClock } from '@daos/gurt';
 
 import { DfsError, dfsCall, isDfsError } from '../error.js';
 import { Session, type LeaseClock } from '../session/session.js';
+import { ClosingLocks } from './closing_locks.js';
 import { conflictOf, withLock, withoutRange, type Lock } from './lock_list.js';
 import { decodeLocks, encodeLocks, type LockRecord } from './lock_record.js';
 import { RecordWatches } from './record_watches.js';
@@ -25,7 +26,7 @@ const SHARED_MS = 10_000;
 const RETRY_MS = 1000;
 
 /** A lock as its owner describes it. */
-export type LockRequest = Omit<Lock, 'session'>;
+export type LockRequest = Omit<Lock, 'session' | 'closing'>;
 
 type Freed = Omit<LockRequest, 'isExclusive' | 'pid'>;
 
@@ -58,6 +59,15 @@ export class FileLocks {
   private readonly turns = new Map<string, Promise<unknown>>();
   private readonly waiters = new LockWaiters(() => this.session.id);
   private readonly watches: RecordWatches;
+  private readonly closing = new ClosingLocks({
+    session: () => this.session.id,
+    hasLocks: (oid) => this.owners.has(objectIdToString(oid)),
+    change: (oid, make) => this.change(oid, make),
+    watch: (oid) => {
+      const readAt = this.watches.now();
+      return () => this.watches.changed(dkeyOf(oid), readAt, PAUSE_MS_MIN * 2);
+    },
+  });
 
   /**
    * `lost` hears of files whose locks are gone because this program was silent for too long; `shared` of a file whose locks were asked for:
@@ -85,7 +95,7 @@ export class FileLocks {
 
   /** Locks, or returns the lock that is in the way. */
   tryLock(oid: ObjectId, request: LockRequest): Promise<Lock | undefined> {
-    return this.acquire(oid, request, () => undefined);
+    return this.closing.unlessClosed(oid, () => this.acquire(oid, request, () => undefined));
   }
 
   /** Waits for a lock. False: `isWanted` said no meanwhile. EDEADLK when owners of this program would wait for each other for good. */
@@ -101,7 +111,14 @@ export class FileLocks {
 
   /** The lock that is in the way of a wanted one; undefined: none. */
   find(oid: ObjectId, request: LockRequest): Promise<Lock | undefined> {
-    return this.change(oid, (locks) => conflictOf(locks, { ...request, session: this.session.id }) ?? locks);
+    return this.closing.unlessClosed(oid, () =>
+      this.change(oid, (locks) => conflictOf(locks, { ...request, session: this.session.id }) ?? locks),
+    );
+  }
+
+  /** A descriptor of the open file `handle` is being closed, which may release its locks. See `ClosingLocks`. */
+  markClosing(oid: ObjectId, handle: string, settle: () => Promise<void>): Promise<void> {
+    return this.closing.mark(oid, handle, settle);
   }
 
   /** Frees a range. Nothing is asked of the system when the owner has no lock of the file. */

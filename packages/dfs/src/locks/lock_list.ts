@@ -18,6 +18,8 @@ export interface Lock {
   readonly end: bigint;
   /** For those who ask who is in their way. */
   readonly pid: number;
+  /** Its open file may be closed already. See `ClosingLocks`. */
+  readonly closing?: { readonly asked: number; readonly answered: number };
 }
 
 /** Of the locks that are in the way of a wanted one, that which begins first: programs walk through them so. Undefined: none. */

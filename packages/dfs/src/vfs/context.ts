@@ -6,6 +6,7 @@ import { ChunkCache } from './cache/chunk_cache.js';
 import { InodeCache } from './cache/inode_cache.js';
 import { KernelCoherence } from './cache/kernel_coherence.js';
 import { KernelPages } from './cache/kernel_pages.js';
+import { KernelSizes } from './cache/kernel_sizes.js';
 import { Loader } from './cache/loader.js';
 import { Node, type Holder } from './cache/node.js';
 import { WalkAhead } from './cache/walk_ahead.js';
@@ -33,6 +34,7 @@ export class Context {
   readonly chunks: ChunkCache;
   readonly kernel = new KernelCoherence(this);
   readonly pages = new KernelPages(this);
+  readonly sizes = new KernelSizes(this);
   readonly journal = new Journal(this);
   readonly streams = new Streams(this);
   readonly ahead = new WalkAhead(this);

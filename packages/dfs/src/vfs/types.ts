@@ -40,6 +40,8 @@ export interface KernelCache {
   invalidateAttributes(node: NodeId): Promise<unknown>;
   /** Also the attributes. Without a length, all pages from the offset on. */
   invalidatePages(node: NodeId, offset?: bigint, length?: number): Promise<void>;
+  /** Makes the size up to which the caller reads at least `size`. Absent if it has no such size, or trusts only its own. */
+  readonly extendSize?: ((node: NodeId, size: bigint) => Promise<void>) | undefined;
   /** Asks for the references to these inodes back, unless they are in use. */
   prune(nodes: readonly Reference[]): Promise<void>;
 }

@@ -17,7 +17,7 @@ import { canPass } from './store/persist.js';
 import { reach } from './store/reach.js';
 import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, Unstored, VfsOptions, WriteMode } from './types.js';
-import type { View } from './view.js';
+import { waitFor, type View } from './view.js';
 
 /** The interval at which a change that no program could repeat is tried again. */
 const BUSY_RETRY_MS = 500;
@@ -84,7 +84,11 @@ export class Vfs {
     const { kernel } = this.context;
     const node = this.node(id);
     if (kernel.isCreating(node, thread)) return this.counted('STAT', kernel.attributes(node));
-    return this.query('STAT', 'stat', (view) => this.attributes(view, node));
+    return this.query('STAT', 'stat', (view) => {
+      view.attributes(node);
+      const extending = this.context.sizes.extend(node);
+      return extending ? waitFor(extending) : kernel.attributes(node);
+    });
   }
 
   /** The size is set first, so that an mtime given with it holds. `file`: that of an `ftruncate`. */
@@ -216,10 +220,11 @@ export class Vfs {
       if (mode.writes && options.durability === 'async') view.isExclusive(node.home.holder);
       const file = this.opened(node, mode);
       const opened = { file, keepsPages: context.pages.keeps(node) };
-      if (!node.hasNewContent) return opened;
+      const extending = context.sizes.extend(node);
+      if (!node.hasNewContent) return andThen(extending, () => opened);
       // With the size that it remembers, the kernel would cut off what another client has written.
       node.hasNewContent = false;
-      return options.kernel.invalidateAttributes(id).then(() => opened);
+      return Promise.all([extending, options.kernel.invalidateAttributes(id)]).then(() => opened);
     });
   }
 
@@ -337,6 +342,7 @@ export class Vfs {
     if (this.options.usesLeases && node.lease) await context.read('lock', (view) => view.content(node));
     if (node.hasUnleasedPages || node.hasNewContent || !context.pages.isLeased(node)) await context.pages.drop(node);
     else await node.dropping;
+    await context.sizes.extend(node);
   }
 
   /** The session has died: other clients may have the locks of these files, and may have freed the orphans. */

@@ -122,6 +122,10 @@ export class SimStore implements VfsStore, SessionTransport {
     return this.get({ oid: SUPERBLOCK, dkey: Buffer.from('orphans') }, () => this.container.orphans.has(objectIdToString(oid)));
   }
 
+  isOrphan(oid: ObjectId) {
+    return this.ownsOrphan(oid);
+  }
+
   isRevoked() {
     return Promise.resolve(this.cluster.closedHandles.has(this.handle));
   }

@@ -11,6 +11,8 @@ export interface Holder {
   readonly rangeOwners: Set<string>;
   /** One of its descriptors has been closed, which may have been the last. */
   isFlushed: boolean;
+  /** Other mounts have been told of that, for all its locks. */
+  marking?: Promise<void> | undefined;
 }
 
 /**
@@ -48,6 +50,12 @@ export class Holders {
       if (holder.rangeOwners.delete(process)) hasLocked = true;
     }
     return hasLocked ? [{ kind: 'range', owner: process }] : [];
+  }
+
+  /** The open file, if it has locks that its RELEASE would free. */
+  locking(node: bigint, handle: string): Holder | undefined {
+    const holder = this.files.get(node)?.get(handle);
+    return holder && (holder.flock === 'shared' || holder.flock === 'exclusive' || holder.rangeOwners.size > 0) ? holder : undefined;
   }
 
   /** The last descriptor of an open file has been closed. Returns what to release. */

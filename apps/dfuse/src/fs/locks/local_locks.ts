@@ -2,7 +2,7 @@ import type { ObjectId } from '@daos/common';
 import { LockWaiters, conflictOf, withLock, withoutRange, type FileLocks, type Lock, type LockRequest } from '@daos/dfs';
 
 /** Locks of files, wherever they are kept. */
-export type Locks = Pick<FileLocks, 'find' | 'lock' | 'tryLock' | 'unlock' | 'confirm' | 'close'>;
+export type Locks = Pick<FileLocks, 'find' | 'lock' | 'tryLock' | 'unlock' | 'confirm' | 'close'> & Partial<Pick<FileLocks, 'markClosing'>>;
 
 const SESSION = '';
 

@@ -53,12 +53,25 @@ export class LockRequests {
 
   /** FLUSH: a process has closed a descriptor, which releases all its POSIX locks of the file. Undefined: it has none. */
   closed(node: bigint, handle: bigint, process: bigint): Promise<void> | undefined {
-    return this.holders.isEmpty ? undefined : this.release(node, this.holders.closed(node, handle.toString(16), process.toString(16)));
+    if (this.holders.isEmpty) return undefined;
+    const releasing = this.release(node, this.holders.closed(node, handle.toString(16), process.toString(16)));
+    const marking = this.markClosing(node, handle.toString(16));
+    return releasing && marking ? Promise.all([releasing, marking]).then(() => undefined) : (releasing ?? marking);
   }
 
   /** RELEASE: the last descriptor of an open file is closed, which releases its `flock` and its OFD locks. Undefined: it has none. */
   released(node: bigint, handle: bigint): Promise<void> | undefined {
     return this.holders.isEmpty ? undefined : this.release(node, this.holders.released(node, handle.toString(16)));
+  }
+
+  /** A failure is no reason to fail the `close`: another mount may then find the lock a little longer. */
+  private markClosing(node: bigint, handle: string): Promise<void> | undefined {
+    const { vfs, locks } = this.mounted;
+    const holder = this.holders.locking(node, handle);
+    if (!holder) return undefined;
+    return (holder.marking ??= locks
+      .markClosing?.(vfs.identify(this.mounted.id(node)).oid, handle, () => this.earlierCloses(node, ''))
+      .catch(() => (holder.marking = undefined)));
   }
 
   private release(node: bigint, holdings: readonly Holding[]): Promise<void> | undefined {
@@ -118,6 +131,7 @@ export class LockRequests {
     } finally {
       // Only now, because another thread's close may have come during the wait. A failed call may have taken the lock too.
       if (lock.kind === 'range') holder.rangeOwners.add(lock.owner);
+      holder.marking = undefined;
     }
     await this.catchUp(id, oid);
     return undefined;

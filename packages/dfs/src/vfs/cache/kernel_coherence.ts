@@ -49,16 +49,17 @@ export class KernelCoherence {
     const leasedMs = Math.min(recordMs, lease ? cache.leasedForMs(node.contentAt, lease) : Infinity);
     // The mtime of a buffered write may still move to that of its commit.
     const attributesMs = this.tell(node, node.modifiedNs === undefined || node.directory ? options.times.attributesMs : 0, leasedMs);
-    const isRemoved = state !== 'linked' || node.absence?.isRemoved === true;
+    const isRemoved = state !== 'linked' || node.absence?.isRemoved === true || node.absence?.isOrphan === true;
+    this.context.sizes.told(node, node.size);
     return { node: node.id, oid: node.oid, stat: statOf(node, store.chunkSizeOf(node.inode)), isRemoved, attributesMs };
   }
 
   /** Gives the kernel a reference to a node. `dentry`: the name that it has for it. */
   entry(node: Node, dentry: Dentry | undefined): Entry {
     const { times } = this.context.options;
+    const { oid, stat, isRemoved, attributesMs } = this.attributes(node);
     node.lookups++;
     node.isRecentlyUsed = true;
-    const { oid, stat, isRemoved, attributesMs } = this.attributes(node);
     const nameMs = dentry?.node === node ? this.tellName(dentry, node.directory ? times.directoryNameMs : times.nameMs) : 0;
     return { node: node.id, oid, stat, isRemoved, attributesMs, nameMs, containerLink: node.directory && node.xattrs.get(LINK_XATTR) };
   }

@@ -104,6 +104,11 @@ export class KernelPages {
     return node.dropping && this.dropped(node);
   }
 
+  /** As `revoke`, unless a lease covers all pages. */
+  revokeStale(node: Node): Promise<void> | undefined {
+    return node.hasUnleasedPages || node.dropping || !this.isLeased(node) ? this.revoke(node) : undefined;
+  }
+
   close(): void {
     this.watched.clear();
   }

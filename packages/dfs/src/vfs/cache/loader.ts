@@ -167,18 +167,25 @@ export class Loader {
       if (!isAway()) return;
     }
     const { epoch } = node.content;
-    const { born, punched, isPunched } = await objectLife(node.lease && this.store.life(node.inode));
+    const readLife = (): ReturnType<typeof objectLife> => objectLife(node.lease && this.store.life(node.inode));
+    let life = await readLife();
+    let isOrphan = absence?.isOrphan ?? false;
+    if (!life.isPunched && searches && !absence?.isSearched) {
+      isOrphan = !node.directory && (await this.store.isOrphan(node.oid));
+      if (!isOrphan && (await this.search(node, (oid) => objectIdEquals(oid, node.oid))) === 'found') return;
+      // It may have been freed meanwhile.
+      if (!isOrphan) life = await readLife();
+    }
+    if (!isAway()) return;
+    const { born, punched, isPunched } = life;
     const isSearched = isPunched || searches || absence?.isSearched === true;
-    const search =
-      isPunched || !searches || absence?.isSearched ? 'skipped' : await this.search(node, (oid) => objectIdEquals(oid, node.oid));
-    if (search === 'found' || !isAway()) return;
     // Aggregation removes a punch together with what it has hidden, and a rollback leaves none in a file whose writes were still buffered.
     const wasSeen = !node.directory && node.linkedEpoch !== 0n;
     const hasLostContent = born === 0n ? wasSeen || node.wasWritten : wasSeen && born > node.linkedEpoch && born !== punched;
     const isRemoved = isPunched || hasLostContent || (absence?.isRemoved ?? false);
     const size = isPunched && !node.directory ? await unlessDer('EP_OLD', this.store.sizeBefore(node.inode, punched)) : undefined;
     const past = size === undefined ? undefined : { epoch: punched, size };
-    if (isAway()) node.absence = { isRemoved, past, isSearched, epoch };
+    if (isAway()) node.absence = { isRemoved, isOrphan, past, isSearched, epoch };
   }
 
   /** Whether a search that begins where the first node was last seen finds an entry of any of them. */

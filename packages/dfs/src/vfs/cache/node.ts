@@ -62,6 +62,8 @@ export type NodeState = 'linked' | 'orphan' | 'freed';
 /** What is known of an inode that is no longer where it was: another client has renamed or removed it. */
 export interface Absence {
   readonly isRemoved: boolean;
+  /** It has no link, but another client has it open and keeps its object. */
+  readonly isOrphan: boolean;
   /** Of a removed file that can still be read: the epoch of the removal, and the size before it. */
   readonly past: { readonly epoch: Epoch; readonly size: bigint } | undefined;
   /** The tree was searched for it. */
@@ -133,6 +135,8 @@ export class Node {
   hasUnleasedPages = false;
   /** The invalidations of its pages that are in progress. */
   dropping: Promise<unknown> | undefined;
+  /** The kernel's size of it is at least this. See `KernelSizes`. */
+  kernelSize = 0n;
   /** Until then the kernel may use its attributes without asking. */
   toldUntilMs = 0;
   /** Calls in progress that modify its content, for which the kernel may hold locks. */
@@ -167,6 +171,11 @@ export class Node {
   get isContentLost(): boolean {
     const { state, absence } = this;
     return state === 'freed' ? this.openCount > 0 : absence?.isRemoved === true && !absence.past;
+  }
+
+  /** Of a file; that of a removed one is the size before the removal. */
+  get size(): bigint {
+    return this.absence?.past?.size ?? this.content.size;
   }
 
   /** The content in the cache is ahead of the store. */

@@ -11,9 +11,8 @@ export function timesOf({ inode, content, modifiedNs }: Node): Times {
 
 /** A node's attributes as the cache has them. */
 export function statOf(node: Node, chunkSize: number): DfsStat {
-  const { inode, content, absence } = node;
+  const { inode, content, absence, size } = node;
   if (!isFile(inode)) return statOfInode(inode, timesOf(node));
-  const size = absence?.past?.size ?? content.size;
   const storedBytes = absence?.past || content.storedBytes === undefined || content.storedBytes > size ? size : content.storedBytes;
   return statOfInode(inode, timesOf(node), { epoch: content.epoch, storedBytes }, size, chunkSize);
 }

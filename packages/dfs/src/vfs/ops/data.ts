@@ -90,6 +90,7 @@ export class Data {
     const written = andThen(buffering, (at) => at ?? this.writeDirectly(file, data, mode.appends ? undefined : offset, isStream));
     return andThen(written, (at) => {
       node.wasWritten = true;
+      if (!mode.isWriteBack) context.sizes.written(node, end);
       return this.updatePages(file, mode, offset, at, data.length);
     });
   }
@@ -142,7 +143,7 @@ export class Data {
     const found = node.writerCount > 0 ? undefined : await context.store.array(node.inode).seek(what, offset);
     await context.read('lseek', (view) => view.attributes(node));
     if (node.writerCount === 0 && !node.absence?.isRemoved) return found;
-    const size = node.absence?.past?.size ?? node.content.size;
+    const { size } = node;
     return offset >= size ? undefined : what === 'data' ? offset : size;
   }
 
@@ -184,6 +185,9 @@ export class Data {
       if (node.isContentLost) throw this.gone(node, 'read');
       if (absence?.past) ({ length } = await store.read(node.inode, into, offset, absence.past.epoch));
     }
+    const extending = fillsPages && !isDirect ? context.sizes.beforePages(node, end) : undefined;
+    if (extending) await extending;
+    if (length < into.length) context.sizes.told(node, offset + BigInt(length));
     if (fillsPages) pages.read(node, cache.isLeased(begunAt, lease), offset, into.length);
     return length;
   }

@@ -8,7 +8,7 @@ import {
   type ObjectState,
 } from '@daos/client';
 import { readSmallArrays } from '@daos/client/internal';
-import { isDaosError, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
+import { isDaosError, objectIdEquals, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import { LruMap } from '@daos/gurt';
 
 import { directoryEpochs, modifiedEpochOf } from '../../directory_times.js';
@@ -80,6 +80,11 @@ export class ContainerStore implements VfsStore {
 
   ownsOrphan(oid: ObjectId): Promise<boolean> {
     return this.fs.container.runTx((tx) => this.fs.orphans.isRecorded(tx, oid), { readOnly: true });
+  }
+
+  async isOrphan(file: ObjectId): Promise<boolean> {
+    for await (const { oid } of this.fs.orphans.list()) if (objectIdEquals(oid, file)) return true;
+    return false;
   }
 
   async isRevoked(): Promise<boolean> {

@@ -128,6 +128,8 @@ export interface VfsStore {
   joinSession(): Promise<void> | undefined;
   /** Whether the file is recorded as an orphan of this client. */
   ownsOrphan(oid: ObjectId): Promise<boolean>;
+  /** Whether any session has a record of the file. */
+  isOrphan(oid: ObjectId): Promise<boolean>;
   /** True when the container cannot be opened again: it was destroyed, or access was revoked. Never rejects. */
   isRevoked(): Promise<boolean>;
 
