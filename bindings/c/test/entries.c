@@ -121,6 +121,13 @@ TEST(paths_change_attributes_and_sizes)
 	OK(dfs_sys_read_small(sys, 2, (const char *[]){"/d/empty", "/d/none"}, (void *[]){text, text + 1}, sizes));
 	EQUAL(sizes[0], 0);
 	EQUAL(sizes[1], SIZE_MAX);
+	OK(dfs_sys_create_small(sys, "/d/small", 0600, 0, 0, "abc", 3));
+	EQUAL(dfs_sys_create_small(sys, "/d/small", 0600, 0, 0, "abc", 3), EEXIST);
+	EQUAL(dfs_sys_rename(sys, "/d/small", "/d/empty", true), EEXIST);
+	OK(dfs_sys_rename(sys, "/d/small", "/d/empty", false));
+	sizes[0] = 3;
+	OK(dfs_sys_read_small(sys, 1, (const char *[]){"/d/empty"}, (void *[]){text}, sizes));
+	EQUAL(sizes[0], 3);
 	EQUAL(dfs_sys_remove_type(sys, "/d/f", false, S_IFDIR, NULL), EINVAL);
 	OK(dfs_sys_remove_type(sys, "/d/f", false, S_IFREG, NULL));
 	OK(dfs_sys_umount(sys));

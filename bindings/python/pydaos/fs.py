@@ -2,6 +2,7 @@
 
 from __future__ import annotations
 
+import contextlib
 import errno
 import io
 import os
@@ -14,12 +15,14 @@ from glob import has_magic
 from typing import Any, Callable, TypeVar
 
 from fsspec import AbstractFileSystem
+from fsspec.callbacks import DEFAULT_CALLBACK
 from fsspec.spec import AbstractBufferedFile
 from fsspec.utils import other_paths
 
 from ._files.entry import TRANSFER_BYTES, Entry
 from ._files.mount import Creation, Mount
-from ._files.streams import open_stream
+from ._files.replacement import Replacement, create_small, is_temporary
+from ._files.streams import RawFile, open_stream
 from ._native import abi
 from ._native.concurrency import parallel_map
 from ._native.container import connect, list_containers
@@ -81,7 +84,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
             mount, inner = self._locate(path)
             try:
                 with mount.open_directory(inner) as directory:
-                    found = [self._listed(f"{path}/{name}", attributes) for name, attributes in directory.list()]
+                    found = [self._listed(f"{path}/{name}", attributes) for name, attributes in directory.list() if not is_temporary(name)]
             except NotADirectoryError:
                 found = [self.info(path)]
         found.sort(key=lambda info: info["name"])
@@ -233,7 +236,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
                     if existing.oid() == source.oid():
                         raise shutil.SameFileError(f"{source.url} and {existing.url} are the same file")
             size = source.size()
-            with self.open(path2, "wb") as target:
+            with self._whole_file(path2) as target:
                 for offset in range(0, size, TRANSFER_BYTES):
                     target.write(source.read(offset, min(TRANSFER_BYTES, size - offset)))
 
@@ -246,9 +249,25 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
             mount.touch(inner)
 
     def pipe_file(self, path: str, value: bytes, mode: str = "overwrite", **options: Any) -> None:
-        """Write a whole file. In mode "create" it must not exist."""
-        with self.open(path, "xb" if mode == "create" else "wb", **options) as file:
-            file.write(value)
+        """Write a whole file atomically. In mode "create" it must not exist."""
+        view = memoryview(value)
+        data = view.cast("B") if view.nbytes else memoryview(b"")
+        mount, inner = self._locate(path)
+        if self._intrans or options or not create_small(mount, inner, data, mode == "create", self._creation):
+            with self._whole_file(path, mode, **options) as file:
+                file.write(data)
+
+    def put_file(self, lpath: str, rpath: str, callback: Any = DEFAULT_CALLBACK, mode: str = "overwrite", **options: Any) -> None:
+        """Copy a local file atomically, or create the counterpart of a directory."""
+        if os.path.isdir(lpath):
+            self.makedirs(rpath, exist_ok=True)
+            return
+        with open(lpath, "rb") as source:
+            callback.set_size(os.fstat(source.fileno()).st_size)
+            self.makedirs(self._parent(rpath), exist_ok=True)
+            with self._whole_file(rpath, mode, **options) as target:
+                while data := source.read(self.blocksize):
+                    callback.relative_update(target.write(data))
 
     def cat_file(self, path: str, start: int | None = None, end: int | None = None, **_: Any) -> bytes:
         """The bytes of a file from `start` to `end`, which count as in a slice."""
@@ -296,6 +315,22 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
         file = open_stream(mount, inner, mode, self._creation, block_size, deferred=not autocommit)
         vars(file).update(fs=self, path=path, blocksize=block_size or self.blocksize)
         return file
+
+    @contextlib.contextmanager
+    def _whole_file(self, path: str, mode: str = "overwrite", **options: Any) -> Iterator[Any]:
+        """A file to write, which does not appear if the block raises. Transactions and options such as `compression` go through `open`."""
+        (mount, inner), is_exclusive = self._locate(path), mode == "create"
+        replacement = None
+        if not self._intrans and not options:
+            replacement = (
+                Replacement(mount, inner, True, self._creation) if is_exclusive else Replacement.overwriting(mount, inner, self._creation)
+            )
+        if replacement:
+            with replacement, RawFile(replacement.entry, "wb") as raw:
+                yield raw
+        else:
+            with self.open(path, "xb" if is_exclusive else "wb", **options) as file:
+                yield file
 
     def _locate(self, path: str) -> tuple[Mount, str]:
         pool, _, rest = self._strip_protocol(path).partition("/")

@@ -33,6 +33,18 @@ def directory(fs, name):
 
 
 @pytest.fixture
+def stored(fs):
+    """Lists the names in a directory, with the temporary files that `ls` leaves out."""
+
+    def names(path):
+        mount, inner = fs._locate(path)
+        with mount.open_directory(inner) as directory:
+            return sorted(name for name, _ in directory.list())
+
+    return names
+
+
+@pytest.fixture
 def python():
     """Runs a program in a new interpreter."""
 

@@ -153,7 +153,7 @@ def test_moves_follow_mv(fs, directory, path):
     assert fs.ls("tank/scratch") == []
 
 
-def test_files_of_a_transaction_appear_at_its_end(fs, directory, path):
+def test_files_of_a_transaction_appear_at_its_end(fs, directory, path, stored):
     def write(data, fail):
         with fs.transaction:
             fs.pipe({path: data, f"{directory}/{data.decode()}": data})
@@ -165,6 +165,7 @@ def test_files_of_a_transaction_appear_at_its_end(fs, directory, path):
     with pytest.raises(ZeroDivisionError):
         write(b"dropped", fail=True)
     assert fs.cat(f"{directory}/*") == {path: b"kept", f"{directory}/kept": b"kept"}
+    assert stored(directory) == ["file", "kept"]
 
 
 def test_a_forgotten_file_is_flushed(fs, path):

@@ -79,6 +79,7 @@ import pydaos.torch
 signal.signal(signal.SIGINT, signal.default_int_handler)
 path = "{directory}/file"
 file, writer = fs.open(path, "wb"), pydaos.torch.Checkpoint("tank", "home", "/{name}", transfer_chunk_size=1).writer("model")
+file.flush()
 os.kill(bridge, signal.SIGSTOP)
 try:
     threading.Timer(1, os.kill, (os.getpid(), signal.SIGINT)).start()

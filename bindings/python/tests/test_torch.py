@@ -82,16 +82,17 @@ def test_a_dataset_rejects_a_wrong_place():
 
 
 @pytest.mark.parametrize("chunk_bytes", [0, 1000, 64 << 20])
-def test_a_checkpoint_replaces_a_longer_one(fs, directory, name, chunk_bytes):
+def test_a_checkpoint_replaces_a_longer_one(fs, directory, name, chunk_bytes, stored):
     checkpoint = Checkpoint("tank", "home", f"/{name}", mode=0o600, transfer_chunk_size=chunk_bytes, chunks_limit=2)
     for data in (os.urandom(9000), os.urandom(4321), b""):
         with checkpoint.writer("run/model") as writer:
             assert writer.write(data[:10]) + writer.write(data[10:]) == writer.tell() == len(data)
         assert checkpoint.reader("run/model").read() == checkpoint.reader("run/model", io.BytesIO()).read() == data
     assert [(info["name"], info["mode"]) for info in fs.ls(f"{directory}/run")] == [(f"{directory}/run/model", 0o100600)]
+    assert stored(f"{directory}/run") == ["model"]
 
 
-def test_a_failed_checkpoint_leaves_the_earlier_one(fs, directory, name):
+def test_a_failed_checkpoint_leaves_the_earlier_one(fs, directory, name, stored):
     checkpoint = Checkpoint("tank", "home", f"/{name}", transfer_chunk_size=2)
     with checkpoint.writer("model") as writer:
         writer.write(b"good")
@@ -103,6 +104,7 @@ def test_a_failed_checkpoint_leaves_the_earlier_one(fs, directory, name):
     with pytest.raises(OSError, match="model"):
         writer.close()
     assert fs.cat(f"{directory}/*") == {f"{directory}/model": b"good"}
+    assert stored(directory) == ["model"]
 
 
 def test_open_flags_decide_whether_a_checkpoint_may_exist(directory, name):

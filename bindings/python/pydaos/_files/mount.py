@@ -10,28 +10,40 @@ import time
 import uuid
 from collections.abc import Sequence
 from ctypes import addressof, byref, c_char_p, c_size_t, c_uint32, c_uint64, c_void_p, create_string_buffer
-from typing import Any, Callable, NamedTuple
+from typing import Any, Callable, NamedTuple, TypeVar
 
 from .._native import abi
 from .._native.container import Container
 from .._native.errors import PyDError, as_os_error, check_errno
 from .._native.library import Handle, lib, process
 from .._native.snapshots import find_snapshot
-from .._native.values import c_string
+from .._native.values import c_string, decode, pointer_to
 from .entry import Entry
 
-# The mask can only be read by setting it. The strictest one does no harm to a thread that creates a file meanwhile.
-_UMASK = os.umask(0o077)
-os.umask(_UMASK)
+_Result = TypeVar("_Result")
+
+# The longest target of a symbolic link, value of an extended attribute, and list of their names.
+_VALUE_BYTES_MAX = 64 << 10
+
+
+def current_umask() -> int:
+    """The mask of this process. `os.umask` cannot read it without changing it for the other threads."""
+    with open("/proc/self/status", "rb") as status:
+        return int(status.read().partition(b"\nUmask:")[2].split()[0], 8)
 
 
 class Creation(NamedTuple):
-    """How a missing file is created. A class or chunk size of 0 is the directory's default."""
+    """How a missing file is created. Without a mode, the umask decides. A class or chunk size of 0 is the directory's default."""
 
-    mode: int = 0o666 & ~_UMASK
+    mode: int | None = None
     class_id: int = 0
     chunk_size: int = 0
     makes_parents: bool = False
+
+    @property
+    def permissions(self) -> int:
+        """Those of a file that is created now."""
+        return 0o666 & ~current_umask() if self.mode is None else stat.S_IMODE(self.mode)
 
 
 class _Connection(NamedTuple):
@@ -90,13 +102,12 @@ class Mount:
         """Open a file, with the access mode, O_CREAT, O_EXCL and O_TRUNC of open(2)."""
         if not flags & os.O_CREAT:
             return self._lookup(path, flags, stat.S_IFREG)
-        try:
-            return self._create(path, flags, creation)
-        except FileNotFoundError:
-            if not creation.makes_parents:
-                raise
-        self.mkdir(posixpath.dirname(path), parents=True)
-        return self._create(path, flags, creation)
+        return self._creating(path, creation, lambda: self._create(path, flags, creation))
+
+    def create_small(self, path: str, data: memoryview, creation: Creation) -> None:
+        """Create a file with its content, in one commit. EFBIG if that is too large for one."""
+        arguments = (creation.permissions, creation.class_id, creation.chunk_size, pointer_to(data), len(data))
+        self._creating(path, creation, lambda: self._call(lib.dfs_sys_create_small, path, *arguments))
 
     def read_small(self, files: Sequence[tuple[str, int]]) -> list[bytearray | None]:
         """Whole files by path and greatest size, with one request per target. None for one that has to be opened and read on its own."""
@@ -110,18 +121,40 @@ class Mount:
 
     def mkdir(self, path: str, parents: bool = False) -> None:
         """Create a directory. With `parents` also its ancestors, and it may exist."""
-        self._call(lib.dfs_sys_mkdir_p if parents else lib.dfs_sys_mkdir, path, 0o777 & ~_UMASK, 0)
+        self._call(lib.dfs_sys_mkdir_p if parents else lib.dfs_sys_mkdir, path, 0o777 & ~current_umask(), 0)
 
     def remove(self, path: str, recursive: bool = False) -> None:
         """Remove a file, a symbolic link or a directory."""
         self._call(lib.dfs_sys_remove, path, recursive, None)
 
-    def rename(self, source: str, target: str) -> None:
+    def rename(self, source: str, target: str, replaces: bool = True) -> None:
         """Rename atomically, as rename(2)."""
-        names = [c_string(posixpath.basename(path), "path") for path in (source, target)]
-        with self.open_directory(posixpath.dirname(source)) as old, self.open_directory(posixpath.dirname(target)) as new:
-            code = lib.dfs_move(self.connect().handle, old.handle, names[0], new.handle, names[1], None)
-        check_errno(code, f"{self.url(source)} -> {self.url(target)}")
+        paths = [c_string(path, "path") for path in (source, target)]
+        self._run(lambda mount: lib.dfs_sys_rename(mount, *paths, not replaces), f"{source} -> {self.url(target)}")
+
+    def readlink(self, path: str) -> str:
+        """The target of a symbolic link."""
+        return decode(self._value(lib.dfs_sys_readlink, path).rstrip(b"\0"))
+
+    def chmod(self, path: str, mode: int) -> None:
+        """Change the permissions."""
+        self._call(lib.dfs_sys_chmod, path, mode)
+
+    def chown(self, path: str, uid: int, gid: int) -> None:
+        """Change the owner and the group."""
+        self._call(lib.dfs_sys_chown, path, uid, gid, 0)
+
+    def xattrs(self, path: str) -> dict[bytes, bytes]:
+        """The extended attributes of an entry."""
+        names = self._value(lib.dfs_sys_listxattr, path, after=(0,)).split(b"\0")[:-1]
+        return {name: self._value(lib.dfs_sys_getxattr, path, (name,), (0,)) for name in names}
+
+    def set_xattr(self, path: str, name: bytes, value: bytes | None) -> None:
+        """Set an extended attribute, or without a value remove it."""
+        if value is None:
+            self._call(lib.dfs_sys_removexattr, path, name, 0)
+        else:
+            self._call(lib.dfs_sys_setxattr, path, name, value, len(value), 0, 0)
 
     def touch(self, path: str) -> None:
         """Set the access and the modification time to the present."""
@@ -146,6 +179,20 @@ class Mount:
         check_errno(code, self.url(path))
         return connection.handle
 
+    def _value(self, function: Any, path: str, before: tuple[object, ...] = (), after: tuple[object, ...] = ()) -> bytes:
+        buffer, size = create_string_buffer(_VALUE_BYTES_MAX), c_uint64(_VALUE_BYTES_MAX)
+        self._call(function, path, *before, buffer, byref(size), *after)
+        return buffer.raw[: size.value]
+
+    def _creating(self, path: str, creation: Creation, create: Callable[[], _Result]) -> _Result:
+        try:
+            return create()
+        except FileNotFoundError:
+            if not creation.makes_parents:
+                raise
+        self.mkdir(posixpath.dirname(path), parents=True)
+        return create()
+
     def _lookup(self, path: str, flags: int, file_type: int) -> Entry:
         value, mode = c_uint64(), c_uint32()
         entry = Entry(self._call(lib.dfs_lookup, path, flags, byref(value), byref(mode), None), value, self.url(path))
@@ -156,7 +203,7 @@ class Mount:
         return entry
 
     def _create(self, path: str, flags: int, creation: Creation) -> Entry:
-        value, mode = c_uint64(), stat.S_IFREG | stat.S_IMODE(creation.mode)
+        value, mode = c_uint64(), stat.S_IFREG | creation.permissions
         try:
             mount = self._call(lib.dfs_sys_open, path, mode, flags, creation.class_id, creation.chunk_size, None, byref(value))
         except OSError as error:

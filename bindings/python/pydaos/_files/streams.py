@@ -39,6 +39,8 @@ def open_stream(mount: Mount, path: str, mode: str, creation: Creation, buffer_s
         if kind not in "wx" or is_update:
             raise ValueError(f"a transaction can only write whole files: open {mount.url(path)} with mode 'wb' or 'xb', not {mode!r}")
         return DeferredWriter(Replacement(mount, path, kind == "x", creation), buffer_size or _WRITE_BUFFER_BYTES)
+    if kind == "w" and not is_update and (replacement := Replacement.overwriting(mount, path, creation)):
+        return ReplacingWriter(replacement, buffer_size or _WRITE_BUFFER_BYTES)
     raw = RawFile(mount.open(path, _FLAGS[kind] | (os.O_RDWR if is_update else os.O_WRONLY), creation), f"{kind}b{'+' * is_update}")
     return Updater(raw, buffer_size or _READ_BUFFER_BYTES) if is_update else Writer(raw, buffer_size or _WRITE_BUFFER_BYTES)
 
@@ -50,6 +52,7 @@ class RawFile(io.RawIOBase):
         super().__init__()
         self.entry, self.name, self.mode = entry, entry.url, mode
         self._position = entry.size() if "a" in mode else 0
+        self.has_failed = False
         _open_entries.add(entry)
 
     def readable(self) -> bool:
@@ -82,7 +85,11 @@ class RawFile(io.RawIOBase):
         view = memoryview(data).cast("B")
         if "a" in self.mode:
             self._position = self.entry.size()
-        self.entry.write(view, self._position)
+        try:
+            self.entry.write(view, self._position)
+        except BaseException:
+            self.has_failed = True
+            raise
         self._position += len(view)
         return len(view)
 
@@ -133,6 +140,33 @@ class Writer(_Sized, io.BufferedWriter):
 
 class Updater(_Sized, io.BufferedRandom):
     """A file in a mode with "+"."""
+
+
+class ReplacingWriter(Writer):
+    """A file in mode "wb". The old one stays until the first `flush` or `close`, and for good if a write has failed by then."""
+
+    def __init__(self, replacement: Replacement, buffer_size: int) -> None:
+        self._file = RawFile(replacement.entry, "wb")
+        self._replacement: Replacement | None = replacement
+        self._owner = os.getpid()
+        super().__init__(self._file, buffer_size)
+
+    def flush(self) -> None:
+        super().flush()
+        # A forked child finalizes its copy when it exits, while the parent may still be writing.
+        if self._replacement and os.getpid() == self._owner:
+            if self._file.has_failed:
+                raise OSError(errno.EIO, "an earlier write has failed, so the file is not stored", self._file.name)
+            self._replacement.publish()
+            self._replacement = None
+
+    def close(self) -> None:
+        try:
+            super().close()
+        finally:
+            if self._replacement and os.getpid() == self._owner:
+                self._replacement.discard()
+                self._replacement = None
 
 
 class DeferredWriter(Writer):

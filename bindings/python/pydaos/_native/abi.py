@@ -103,13 +103,14 @@ class struct_timespec(Structure):
 
 # x86-64 has a layout of its own; the other 64-bit platforms share the generic one.
 _IS_X86 = platform.machine() == "x86_64"
+_MODE = ("st_mode", c_uint32)
+_LINKS = ("st_nlink", c_uint64 if _IS_X86 else c_uint32)
 
 
 class struct_stat(Structure):
     _fields_ = (
-        ("_head", c_uint64 * (3 if _IS_X86 else 2)),
-        ("st_mode", c_uint32),
-        ("_links", c_uint32 * (0 if _IS_X86 else 1)),
+        ("_head", c_uint64 * 2),
+        *((_LINKS, _MODE) if _IS_X86 else (_MODE, _LINKS)),
         ("st_uid", c_uint32),
         ("st_gid", c_uint32),
         ("_device", c_uint64 * (1 if _IS_X86 else 2)),
@@ -189,13 +190,21 @@ PARAMETERS: dict[str, tuple[Any, ...]] = {
     "dfs_obj2id": (_HANDLE, _POINTER),
     "dfs_get_size": (_HANDLE, _HANDLE, _POINTER),
     "dfs_punch": (_HANDLE, _HANDLE, c_uint64, c_uint64),
-    "dfs_move": (_HANDLE, _HANDLE, _TEXT, _HANDLE, _TEXT, _POINTER),
     "dfs_readdirplus": (_HANDLE, _HANDLE, _POINTER, _POINTER, _POINTER, _POINTER),
     "dfs_obj_anchor_split": (_HANDLE, _POINTER, _POINTER),
     "dfs_obj_anchor_set": (_HANDLE, c_uint32, _POINTER),
     "dfs_sys_open": (_HANDLE, _TEXT, c_uint32, c_int, c_uint32, c_uint64, _TEXT, _POINTER),
     "dfs_sys_read": (_HANDLE, _HANDLE, _POINTER, c_uint64, _POINTER, _POINTER),
     "dfs_sys_read_small": (_HANDLE, c_int, _POINTER, _POINTER, _POINTER),
+    "dfs_sys_create_small": (_HANDLE, _TEXT, c_uint32, c_uint32, c_uint64, _POINTER, c_uint64),
+    "dfs_sys_rename": (_HANDLE, _TEXT, _TEXT, c_bool),
+    "dfs_sys_readlink": (_HANDLE, _TEXT, _POINTER, _POINTER),
+    "dfs_sys_chown": (_HANDLE, _TEXT, c_uint32, c_uint32, c_int),
+    "dfs_sys_listxattr": (_HANDLE, _TEXT, _POINTER, _POINTER, c_int),
+    "dfs_sys_getxattr": (_HANDLE, _TEXT, _TEXT, _POINTER, _POINTER, c_int),
+    "dfs_sys_setxattr": (_HANDLE, _TEXT, _TEXT, _POINTER, c_uint64, c_int, c_int),
+    "dfs_sys_removexattr": (_HANDLE, _TEXT, _TEXT, c_int),
+    "dfs_sys_chmod": (_HANDLE, _TEXT, c_uint32),
     "dfs_sys_write": (_HANDLE, _HANDLE, _POINTER, c_uint64, _POINTER, _POINTER),
     "dfs_sys_stat": (_HANDLE, _TEXT, c_int, _POINTER),
     "dfs_sys_utimens": (_HANDLE, _TEXT, _POINTER, c_int),

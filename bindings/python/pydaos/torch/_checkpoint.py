@@ -10,7 +10,7 @@ from concurrent.futures import Future, ThreadPoolExecutor
 from typing import TYPE_CHECKING, BinaryIO
 
 from .._files.entry import TRANSFER_BYTES
-from .._files.mount import Creation
+from .._files.mount import Creation, current_umask
 from .._files.replacement import Replacement
 from .._native.interruption import cancel_if_interrupted
 from .._native.values import object_class_id
@@ -92,8 +92,10 @@ class WriteBuffer(io.BufferedIOBase):
 class Checkpoint(Connected):
     """Reads and writes checkpoints below the directory `prefix`.
 
-    `mode`, `class_name` and `file_chunk_size` are those of new files. Of `open_flags`, O_EXCL forbids replacing a checkpoint, and the lack
-    of O_CREAT forbids creating one. `workers` threads write chunks of `transfer_chunk_size` bytes, while at most `chunks_limit` are
+    `mode`, `class_name` and `file_chunk_size` are those of new files; the default mode is 0o644 less the umask. Of `open_flags`, O_EXCL
+    forbids replacing a checkpoint, and the lack of O_CREAT forbids creating one.
+
+    `workers` threads write chunks of `transfer_chunk_size` bytes, while at most `chunks_limit` are
     pending, by default one for each thread. A chunk size of 0 keeps all data in memory until the stream is closed.
     """
 
@@ -102,7 +104,7 @@ class Checkpoint(Connected):
         pool: str,
         cont: str,
         prefix: str = "/",
-        mode: int = 0o644,
+        mode: int | None = None,
         open_flags: int = os.O_CREAT | os.O_RDWR,
         class_name: str = "OC_UNKNOWN",
         file_chunk_size: int = 0,
@@ -126,7 +128,7 @@ class Checkpoint(Connected):
             for offset in range(0, size, step):
                 length = min(step, size - offset)
                 if len(data := entry.read(offset, length)) < length:
-                    raise OSError(f"{entry.url} was replaced or truncated while it was being read")
+                    raise OSError(f"{entry.url} was truncated while it was being read")
                 stream.write(data)
         stream.seek(0)
         return stream
@@ -138,7 +140,9 @@ class Checkpoint(Connected):
             raise io.UnsupportedOperation(f"cannot write {self._mount.url(path)}: open_flags has neither O_WRONLY nor O_RDWR")
         if not self._flags & os.O_CREAT:
             self._mount.stat(path)
-        replacement = Replacement(self._mount, path, bool(self._flags & os.O_EXCL), self._creation._replace(makes_parents=ensure_path))
+        mode = 0o644 & ~current_umask() if self._creation.mode is None else self._creation.mode
+        creation = self._creation._replace(mode=mode, makes_parents=ensure_path)
+        replacement = Replacement(self._mount, path, bool(self._flags & os.O_EXCL), creation)
         return WriteBuffer(replacement, self._chunk_bytes, self._chunks_limit, self._workers)
 
     def _path(self, file: str | None) -> str:

@@ -73,6 +73,13 @@ export const SYS_HANDLERS: Handlers<typeof DFS_SYS> = {
       size.set(fits ? content.length : SIZE_MAX);
     }
   },
+  dfs_sys_create_small: ({ dfs, path, mode, cid, chunk_size, value }) =>
+    dfs.dfs.files.createSmall(withoutPrefix(dfs, path), value.bytes, {
+      ...creationOptions(mode, cid),
+      ...(chunk_size !== 0 && { chunkSize: chunk_size }),
+    }),
+  dfs_sys_rename: ({ dfs, path, new_path, no_replace }) =>
+    dfs.dfs.rename(withoutPrefix(dfs, path), withoutPrefix(dfs, new_path), { noReplace: no_replace }),
   dfs_sys_close: ENTRY_HANDLERS.dfs_release,
   dfs_sys_remove: (args) => remove({ ...args, mode: 0 }),
   dfs_sys_remove_type: remove,
