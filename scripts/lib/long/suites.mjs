@@ -53,7 +53,7 @@ export const RULES = {
     ],
   },
   hardware: { prefixes: ['tests/hardware/', 'bio/kdev/'] },
-  thrash: { prefixes: ['tests/thrash/'] },
+  thrash: { prefixes: ['tests/thrash/'], artifacts: ['sdk', 'wheel'] },
   upgrade: { prefixes: ['tests/upgrade'] },
   history: { prefixes: ['tests/history/'] },
   checker: { prefixes: ['tests/failures/checker', 'tests/backup'] },

@@ -6,8 +6,10 @@ import { daosInit, type Container, type Daos, type Pool } from '@daos/client';
 import { pause } from '@daos/common';
 import { assert, errorMessage } from '@daos/gurt';
 
-import { ABSENT, type Tree } from '../simulation/workloads/history/ledger.js';
+import { WORKSPACE } from '../commands.js';
+import { ABSENT, textOf, type Tree } from '../simulation/workloads/history/ledger.js';
 import type { Access, Place } from './access/access.js';
+import { BindingReaders } from './access/binding_readers.js';
 import { CommandAccess } from './access/command_access.js';
 import { MountAccess } from './access/mount_access.js';
 import { ProgramAccess } from './access/program_access.js';
@@ -47,6 +49,8 @@ export class World {
   readonly s3: S3Access;
   readonly fileCommands: CommandAccess;
   readonly tenant: TenantAccess;
+  /** They use the SDK of this checkout, so a test of another one has none. */
+  readonly bindings: BindingReaders | undefined;
   readonly raw = new RawAccess(this);
   readonly conditions = new Conditions(this.nowMs);
   readonly failures: Failures;
@@ -89,6 +93,7 @@ export class World {
     this.s3 = new S3Access(programs, this.versions, configuration.hasLifecycle, configuration.hasDisks ? this.host.service : undefined);
     this.fileCommands = new CommandAccess(programs);
     this.tenant = new TenantAccess(programs, checkout);
+    this.bindings = checkout === WORKSPACE ? new BindingReaders(programs, dir) : undefined;
     this.failures = new Failures(this.conditions, configuration);
     this.hasVerifier = hasVerifier(checkout);
     const absent = treeWithAll([...HOME_FILES, ...tenantFilesOf(configuration)], ABSENT);
@@ -186,6 +191,12 @@ export class World {
       place,
     );
     return new Map(files.flatMap((file, i) => [...treeOf(file, found[i])]));
+  }
+
+  /** Records what a read that has just ended has found. */
+  saw(who: string, files: Tree, startMs: number): void {
+    this.log(`${who} has read ${textOf(files)} since ${startMs.toFixed(0)}`);
+    this.contents.observe({ what: who, files, startMs, endMs: this.nowMs() });
   }
 
   /** Runs a command, and logs it. */

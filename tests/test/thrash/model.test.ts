@@ -72,7 +72,7 @@ it('a discarded write explains one failed fsync of its file on its mount', () =>
 
 describe('plans', () => {
   it('survive their file, break one device at a time, and reach every operation and variant', () => {
-    const plans = Array.from({ length: 200 }, (_, seed) => planOf(seed));
+    const plans = Array.from({ length: 400 }, (_, seed) => planOf(seed));
     for (const plan of plans) expect(PLAN.parse(JSON.parse(JSON.stringify(plan)))).toEqual(planOf(plan.seed));
     const rounds = plans.flatMap((plan) => plan.rounds);
     const breaking = rounds.map((steps) => steps.filter((one) => one.variant !== 'refused' && operationNamed(one.operation).breaksDevice));

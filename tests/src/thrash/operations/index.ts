@@ -20,6 +20,7 @@ import { clone } from './owner/clone.js';
 import { increment } from './owner/increment.js';
 import { rollback } from './owner/rollback.js';
 import { snapshot } from './owner/snapshot.js';
+import { bindingReaders } from './users/binding_readers.js';
 import { dataSet } from './users/data_set.js';
 import { hardLinks } from './users/hard_links.js';
 import { interfaces } from './users/interfaces.js';
@@ -34,7 +35,7 @@ import { tenant } from './users/tenant.js';
 import { versions } from './users/versions.js';
 
 export const OPERATIONS: readonly Operation[] = [
-  ...[...interfaces, openFile, lock, dataSet, versions, rawObjects],
+  ...[...interfaces, openFile, ...bindingReaders, lock, dataSet, versions, rawObjects],
   ...[largeFile, renameDirectory, hardLinks, multipart, lifecycle, tenant],
   ...[snapshot, rollback, increment, clone],
   ...[resize, ...[extend, drain, exclude, upgrade, upgradeServer, replaceDisk, restartRank].map(ofCluster)],

@@ -44,9 +44,7 @@ export class FileActions {
   }
 
   saw(files: Tree, startMs: number): void {
-    const { world, access } = this;
-    world.log(`${access.name} has read ${textOf(files)} since ${startMs.toFixed(0)}`);
-    world.contents.observe({ what: access.name, files, startMs, endMs: world.nowMs() });
+    this.world.saw(this.access.name, files, startMs);
   }
 
   wroteInPlace(stamp: number, openedMs: number): void {
