@@ -35,7 +35,8 @@ def call(verb: str, path: str, other: str, offset: int, length: int) -> int:
 
 
 fs.info("tank/home")
-print(0, flush=True)
+# In one write, also with PYTHONUNBUFFERED.
+os.write(1, b"0\n")
 for line in sys.stdin:
     words = line.split()
     try:
