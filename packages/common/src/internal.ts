@@ -14,3 +14,4 @@ export { isExtraProperty, isQuotaProperty } from './property/container_property.
 export const UNKNOWN_HOST = '255.255.255.255';
 export { SNAPSHOT_PERIODS, scheduledCount, type SnapshotPeriod } from './property/snapshot_schedule.js';
 export { LIBFABRIC_PROVIDERS, PROVIDERS, SOCKET_PROVIDER, providerNamed } from './providers.js';
+export { AvailableShare, availableBytes, availableShare, capacityBytes, type TierSpace } from './tier_space.js';

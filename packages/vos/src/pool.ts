@@ -164,14 +164,12 @@ export class PoolHandle implements VosPool {
   }
 
   query(): VosPoolInfo {
-    const { space, data } = this.store;
+    const { space } = this.store;
     const { layoutVersion, formatVersion, compat, incompat } = this.files.superblock();
-    const { systemBytes: system, rebuildBytes: rebuild, lentBytes: lent } = space;
     const { freeSpace } = this.files;
     return {
       uuid: this.uuid,
-      scm: { totalBytes: space.totalBytes, freeBytes: space.freeBytes, systemBytes: system.index, rebuildBytes: rebuild.index },
-      nvme: { totalBytes: data.totalBytes - lent, freeBytes: data.freeBytes - lent, systemBytes: system.file, rebuildBytes: rebuild.file },
+      ...space.tiers,
       ...(space.isShared && { sharedRoom: space.sharedRoom }),
       isDiskFull: this.store.umem.shortage !== undefined,
       vea: freeSpace && { attributes: freeSpace.attributes, statistics: freeSpace.statistics() },

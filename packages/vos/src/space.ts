@@ -1,10 +1,13 @@
 import { DaosError, GRANT_PER_INDEX_BYTE, GRANT_SMALL_BYTES } from '@daos/common';
+import { AvailableShare, availableBytes, capacityBytes } from '@daos/common/internal';
+import { assert } from '@daos/gurt';
 
 import { VosFlag } from './ops/flags.js';
 import { shardSize, type ShardCapacity, type TierBytes } from './shard/sizes.js';
 import { SpaceGrants } from './space_grants.js';
 import { scmReserve } from './space_reserve.js';
 import { FULL_REMEDY, TierFullError, type VosTier } from './tier.js';
+import type { VosTierSpace } from './types.js';
 import type { Umem } from './umem/umem.js';
 import type { DataStore } from './value/data_store.js';
 
@@ -16,8 +19,6 @@ export const SPACE_PER_VALUE_BYTES = 256;
 const REBUILD_PERCENT_MAX = 99;
 /** These may use what is set aside. */
 const SYSTEM_FLAGS = VosFlag.CRIT | VosFlag.REMOVE;
-/** A tier with less than this share left for clients is short. */
-const SHORT_SHARE = 1 / 4;
 const NO_ROOM = { index: 0, file: 0 };
 
 /** Bytes that clients may still use of each tier. */
@@ -107,9 +108,9 @@ export class IndexSpace {
   /** Decides where small values go, before an update is measured: to the data file, while only the index is short. Returns the room. */
   steerValues(): TierRoom {
     const { data, room } = this;
-    const { totalBytes } = data;
-    data.takesSmallValues =
-      totalBytes > 0 && !this.isSharing && room.index < SHORT_SHARE * this.sizeBytes && room.file > SHORT_SHARE * totalBytes;
+    const { index, file } = this.capacity;
+    const isSpilling = room.index < AvailableShare.SPILLING * index && room.file > AvailableShare.SPILLING * file;
+    data.takesSmallValues = file > 0 && !this.isSharing && isSpilling;
     return room;
   }
 
@@ -125,6 +126,25 @@ export class IndexSpace {
 
   get freeBytes(): number {
     return Math.max(0, this.totalBytes - this.umem.usedBytes());
+  }
+
+  /** Both tiers as they are reported. Without a loan, what that makes available is exactly what `checkUpdate` admits. */
+  get tiers(): Record<VosTier, VosTierSpace> {
+    const { data, systemBytes: system, rebuildBytes: rebuild, lentBytes: lent, capacity } = this;
+    const scm = { totalBytes: this.totalBytes, freeBytes: this.freeBytes, systemBytes: system.index, rebuildBytes: rebuild.index };
+    const nvme = {
+      totalBytes: data.totalBytes - lent,
+      freeBytes: data.freeBytes - lent,
+      systemBytes: system.file,
+      rebuildBytes: rebuild.file,
+    };
+    const holds = (tier: VosTierSpace, limit: number, usedBytes: number): boolean =>
+      capacityBytes(tier) === Math.max(0, limit) && availableBytes(tier) === Math.max(0, limit - usedBytes);
+    assert(
+      lent > 0 || (holds(scm, capacity.index, this.umem.usedBytes()) && holds(nvme, capacity.file, data.usedBytes)),
+      'the capacity of a tier is what is used plus what is available',
+    );
+    return { scm, nvme };
   }
 
   /** What only the system may use, of the index and of the data file. */
@@ -215,9 +235,12 @@ export class IndexSpace {
 
   /** What clients may still use of the size of each tier; negative when it is exceeded. */
   private get room(): TierRoom {
-    const { data } = this;
-    const { index, file } = this.limits?.totalBytes === data.totalBytes ? this.limits : this.renewLimits();
-    return { index: index - this.umem.usedBytes(), file: file - data.usedBytes };
+    const { index, file } = this.capacity;
+    return { index: index - this.umem.usedBytes(), file: file - this.data.usedBytes };
+  }
+
+  private get capacity(): ClientLimits {
+    return this.limits?.totalBytes === this.data.totalBytes ? this.limits : this.renewLimits();
   }
 
   private renewLimits(): ClientLimits {

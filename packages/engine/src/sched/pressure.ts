@@ -1,15 +1,11 @@
-/** Space of one tier of a pool's shard, in bytes. A tier without space counts as absent. */
-export interface SchedTierSpace {
-  readonly totalBytes: number;
-  readonly freeBytes: number;
-  /** Set aside for the system: no client can fill it. */
-  readonly systemBytes: number;
-}
+import { AvailableShare, availableShare, type TierSpace } from '@daos/common/internal';
+
+export type SchedTierSpace = TierSpace;
 
 export interface Pressure {
   /** 0 (none) to 5. */
   readonly level: number;
-  /** More than so many percent are free in every tier; 0 at the highest level. */
+  /** More than so many percent are available in every tier; 0 at the highest level. */
   readonly freePercent: number;
   /** Share of the thread that reclaiming space is entitled to. */
   readonly gcPercent: number;
@@ -30,14 +26,11 @@ export const PRESSURES: readonly Pressure[] = [
 
 export const NO_PRESSURE = NONE;
 /** From this level on, reclamation does not rest for clients. */
-export const PRESSURE_LEVEL_SHORT = 3;
+export const PRESSURE_LEVEL_SHORT = (PRESSURES.find(({ freePercent }) => freePercent < 100 * AvailableShare.SHORT) ?? HIGHEST).level;
 export const PRESSURE_LEVEL_MAX = HIGHEST.level;
 
 /** The fullest tier decides. */
 export function pressureOf(tiers: readonly SchedTierSpace[]): Pressure {
-  let percent = 100;
-  for (const { totalBytes, freeBytes, systemBytes } of tiers) {
-    if (totalBytes > 0) percent = Math.min(percent, (Math.max(0, freeBytes - systemBytes) * 100) / totalBytes);
-  }
+  const percent = 100 * availableShare(tiers);
   return PRESSURES.find(({ freePercent }) => percent > freePercent) ?? HIGHEST;
 }

@@ -24,7 +24,7 @@ describe('space pressure', () => {
   });
 
   it('does not count what is set aside for the system', () => {
-    expect(pressureOf([tier(420, 1000, 30)]).level).toBe(1);
+    expect(pressureOf([tier(410, 1000, 30)]).level).toBe(1);
     expect(pressureOf([tier(20, 1000, 30)]).level).toBe(5);
   });
 });

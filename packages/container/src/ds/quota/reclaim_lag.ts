@@ -1,17 +1,15 @@
 import type { Epoch } from '@daos/common';
-import type { SchedTierSpace } from '@daos/engine';
+import { AvailableShare, availableBytes, capacityBytes, type TierSpace } from '@daos/common/internal';
 import type { VosUsage } from '@daos/vos';
 
 /** A smaller backlog takes nothing that another container would miss. */
 const BACKLOG_BYTES_MIN = 4 * 1024 * 1024;
-/** No container waits while this share of the shard is free. */
-const FREE_SHARE = 1 / 3;
 /** For how long a decision holds: it is needed for every write. */
 const DECISION_MS = 10;
 
 export interface ReclaimLagHost {
   readonly usage: Pick<VosUsage, 'supersededBytes'>;
-  tiers(): readonly SchedTierSpace[];
+  tiers(): readonly TierSpace[];
   /** Up to which epoch aggregation has removed what it could. */
   reclaimedTo(): Epoch;
   /** Hastens aggregation. False when that would free nothing of this container. */
@@ -38,11 +36,8 @@ export class ReclaimLag {
   private decide(): boolean {
     const { host } = this;
     const backlogBytes = host.usage.supersededBytes(host.reclaimedTo());
-    let [total, free] = [0, 0];
-    for (const { totalBytes, freeBytes, systemBytes } of host.tiers()) {
-      total += totalBytes - systemBytes;
-      free += Math.max(0, freeBytes - systemBytes);
-    }
-    return free < total * FREE_SHARE && backlogBytes > free && host.reclaim();
+    let [capacity, available] = [0, 0];
+    for (const tier of host.tiers()) [capacity, available] = [capacity + capacityBytes(tier), available + availableBytes(tier)];
+    return available < capacity * AvailableShare.THROTTLED && backlogBytes > available && host.reclaim();
   }
 }

@@ -1,4 +1,5 @@
 import { TAG_SYSTEM } from '@daos/cart';
+import { availableBytes } from '@daos/common/internal';
 import type { VosPoolInfo } from '@daos/vos';
 
 import { POOL_QUERY_AVAILABLE, POOL_QUERY_INDEX_AVAILABLE, POOL_TGT_QUERY_AVAILABLE, POOL_TGT_QUERY_INDEX_AVAILABLE } from '../../rpc.js';
@@ -54,14 +55,10 @@ async function poolAvailable(
 function dataAvailable(info: VosPoolInfo): number {
   const { scm, nvme, sharedRoom } = info;
   if (indexAvailable(info) === 0) return 0;
-  return sharedRoom?.nvme ?? unreserved(nvme.totalBytes > 0 ? nvme : scm);
+  return sharedRoom?.nvme ?? availableBytes(nvme.totalBytes > 0 ? nvme : scm);
 }
 
 function indexAvailable({ scm, sharedRoom, isDiskFull }: VosPoolInfo): number {
-  const bytes = sharedRoom?.scm ?? unreserved(scm);
+  const bytes = sharedRoom?.scm ?? availableBytes(scm);
   return isDiskFull || bytes < INDEX_BYTES_MIN ? 0 : bytes;
-}
-
-function unreserved({ freeBytes, systemBytes, rebuildBytes }: VosPoolInfo['scm']): number {
-  return Math.max(0, freeBytes - systemBytes - rebuildBytes);
 }

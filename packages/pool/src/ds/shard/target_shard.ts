@@ -3,6 +3,7 @@ import { statSync } from 'node:fs';
 import type { BioDevice } from '@daos/bio';
 import { BlobStore, StaleDataError } from '@daos/bio/internal';
 import { DaosError, hlcToUnixNs, isDaosError, type Epoch, type Hlc, type Uuid, type PoolMap } from '@daos/common';
+import { capacityBytes } from '@daos/common/internal';
 import { ReqType, type SchedTierSpace, type XstreamScheduler } from '@daos/engine';
 import { getLogger } from '@daos/gurt';
 import {
@@ -381,17 +382,11 @@ function isOneFileSystem({ dir, dataPath }: ShardPlace): boolean {
   return dataPath === undefined || (statSync(dir).dev === statSync(dataPath).dev && !BlobStore.around(dataPath));
 }
 
-/** The tiers of a shard as clients can fill them: without the rebuild reserve. */
+/** The tiers of a shard as clients can fill them. */
 export function clientTiers({ scm, nvme, sharedRoom }: VosPoolInfo): readonly SchedTierSpace[] {
-  const tiers = [scm, nvme].map(({ totalBytes, freeBytes, systemBytes, rebuildBytes }) => ({
-    totalBytes: totalBytes - rebuildBytes,
-    freeBytes: Math.max(0, freeBytes - rebuildBytes),
-    systemBytes,
-  }));
-  if (!sharedRoom) return tiers;
+  if (!sharedRoom) return [scm, nvme];
   // The index is full only when the data file is, so the two count as one.
-  const totalBytes = tiers.reduce((sum, tier) => sum + tier.totalBytes, 0);
-  return [{ totalBytes, freeBytes: sharedRoom.nvme + nvme.systemBytes, systemBytes: nvme.systemBytes }];
+  return [{ totalBytes: Math.max(1, capacityBytes(scm) + capacityBytes(nvme)), freeBytes: sharedRoom.nvme, systemBytes: 0 }];
 }
 
 /** Runs one step after the other to the last, whatever fails, and throws the first error; others are logged. */
