@@ -1,10 +1,11 @@
 import { DaosError, type Epoch } from '@daos/common';
 import { DcObject, dcTxExpect, dcTxRely, type DcTx } from '@daos/object/dc';
+import { ObjFlag } from '@daos/object/rpc';
 
 import { updateIod, valueOf } from './iods.js';
 import { keyBytes } from './keys.js';
 import { leaseOf } from './lease.js';
-import type { DaosObject, Key, Lease, OpOptions, Transaction, TxState, UpdateIod } from './types.js';
+import type { DaosObject, Key, Lease, OpOptions, Transaction, TxIntent, TxState, UpdateIod } from './types.js';
 
 /** A transaction as applications hold it. */
 export class ClientTransaction implements Transaction {
@@ -26,6 +27,10 @@ export class ClientTransaction implements Transaction {
 
   rely(lease: Lease): void {
     dcTxRely(this.dc, leaseOf(lease));
+  }
+
+  intend(intent: TxIntent | undefined): void {
+    this.dc.intentFlag = intent === undefined ? 0 : intent === 'free' ? ObjFlag.FREES : ObjFlag.STORES;
   }
 
   async commit(options?: OpOptions): Promise<void> {

@@ -110,6 +110,12 @@ export interface TxOptions {
 }
 
 /**
+ * `free`: all that it writes serves to remove data, so it may use the reserve for that. `store`: it needs space although it punches keys.
+ * Without an intent, a small transaction that punches keys counts as an amendment, like a rename.
+ */
+export type TxIntent = 'free' | 'store';
+
+/**
  * Operations on any objects of a container that happen as one, as if nobody else were at work. Modifications are kept here until
  * `commit`, and reads do not see them. DER_TX_RESTART from any operation means that somebody else was faster: `restart`, then do all
  * again (`Container.runTx` does so).
@@ -125,6 +131,8 @@ export interface Transaction extends Tx, AsyncDisposable {
   expect(object: DaosObject, dkey: Key, iods: readonly UpdateIod[]): void;
   /** As `expect`, for the values of a lease. */
   rely(lease: Lease): void;
+  /** Says what this attempt is for, which decides whether it passes at a quota or in a full pool. The last call counts. */
+  intend(intent: TxIntent | undefined): void;
   /**
    * Makes all modifications, or none. DER_TX_RESTART when something that was read has changed, DER_ALREADY when it has committed,
    * DER_NO_PERM when it was aborted or has failed. After any other error nothing has changed, and the transaction is aborted. Only when

@@ -163,6 +163,17 @@ describe('allowances', () => {
     expect(pool.usedBytes - usedBytes).toBeLessThanOrEqual(3 * MIB);
   });
 
+  it('admit what frees space after amendments have spent their reserve, and little that only claims to', async () => {
+    const pool = new Pool(8 * MIB, 1);
+    await pool.fill(0);
+    await pool.fill(0, { isEssential: true }, 8 * KIB);
+    const outcomes = new Set<string>();
+    for (let n = 0; n < 200; n++) outcomes.add(await pool.write(0, 200 * KIB, { isFreeing: true }, false));
+    expect([...outcomes]).toEqual(['ok']);
+    await pool.fill(0, { isFreeing: true }, 8 * KIB);
+    expect(pool.usedBytes).toBeLessThanOrEqual(30 * MIB);
+  });
+
   it('admit what a client has acknowledged under a grant, and no more than that', async () => {
     const pool = new Pool(1024 * MIB, 1);
     const { allowance } = pool.targets[0]!;

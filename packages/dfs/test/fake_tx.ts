@@ -40,6 +40,9 @@ export class FakeTx implements Transaction {
     private readonly isReadOnly: boolean,
   ) {}
 
+  /** It has no limit of space. */
+  intend(): void {}
+
   /** The first read finds out as of when the others read: they wait for it. */
   async read<T>(name: string, look: () => T): Promise<T> {
     this.requireOpen();

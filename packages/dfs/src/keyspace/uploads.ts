@@ -125,7 +125,10 @@ export class Uploads {
   }
 
   async abort(upload: Upload): Promise<void> {
-    await this.fs.container.runTx((tx) => this.end(tx, upload, false));
+    await this.fs.container.runTx((tx) => {
+      tx.intend('free');
+      return this.end(tx, upload, false);
+    });
     await this.free(upload.id);
   }
 

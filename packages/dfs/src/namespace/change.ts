@@ -1,4 +1,4 @@
-import { integerKey, type ArrayObject, type OpOptions, type Transaction } from '@daos/client';
+import { integerKey, type ArrayObject, type OpOptions, type Transaction, type TxIntent } from '@daos/client';
 import { objectIdToKey, type ObjectId } from '@daos/common';
 import { assert, forEachLimit } from '@daos/gurt';
 
@@ -53,6 +53,8 @@ export class Change {
   private readonly altered: Place[] = [];
   private readonly unlinked: Inode[] = [];
   private hasCountedLinks = false;
+  private intent: TxIntent | undefined;
+  private readonly effects = new Set<'removes' | 'adds'>();
 
   constructor(
     readonly fs: FileSystem,
@@ -80,6 +82,11 @@ export class Change {
     }
   }
 
+  /** By default, a change that removes entries or data and adds none intends to free space. */
+  intend(intent: TxIntent): void {
+    this.tx.intend((this.intent = intent));
+  }
+
   /** Says that it writes to the entry of a place, which hears of the commit. */
   alters(place: Place): void {
     this.altered.push(place);
@@ -93,6 +100,7 @@ export class Change {
   /** Stores an entry under a name that is free, or that this change has erased, together with the content of a new file. */
   async add(place: Place, entry: WholeEntry, content?: Uint8Array, epoch?: EpochPlace): Promise<void> {
     this.alters(place);
+    this.note('adds');
     await entryWrite(this.tx, place.folder, place.name, entry, epoch);
     if (content?.length) await this.write(this.fs.openFileArray(entry.inode, 'rw'), [{ offset: 0n, data: content }]);
   }
@@ -100,6 +108,7 @@ export class Change {
   /** Removes an entry, but not what it names: the caller moves that, or counts its links itself. */
   erase(place: Place): Promise<void> {
     this.alters(place);
+    this.note('removes');
     return place.folder.punchDkey(this.tx, place.name);
   }
 
@@ -132,6 +141,7 @@ export class Change {
 
   /** Several extents share an update, for which they are copied. */
   write(array: ArrayObject, extents: readonly Extent[]): Promise<void> {
+    this.note('adds');
     const ranges = extents.map(({ offset, data }) => ({ idx: offset, nr: BigInt(data.length) }));
     const buffers = extents.map(({ data }) => data);
     return array.write(ranges, buffers.length === 1 ? (buffers[0] as Uint8Array) : Buffer.concat(buffers), { tx: this.tx });
@@ -139,6 +149,7 @@ export class Change {
 
   /** Empties a file that stays. Without a modification of its first chunk, the punch would tell other clients that it was removed. */
   async empty(array: ArrayObject, writesFirstChunk: boolean): Promise<void> {
+    this.note('removes');
     await this.fs.openDirectoryObject(array.oid).punch(this.tx);
     if (!writesFirstChunk) await array.punch({ idx: 0n, nr: 1n }, { tx: this.tx });
   }
@@ -151,9 +162,15 @@ export class Change {
     if (!isDirectory(inode) && !isFile(inode)) return;
     const { fs, tx } = this;
     const object = fs.openDirectoryObject(inode.oid);
+    this.note('removes');
     // What `writeFile` stores in one commit with the name must go with the name.
     if (spread === 'any' || isDirectory(inode) || fs.chunkSizeOf(inode) < WHOLE_BYTES_MAX) await object.punch(tx);
     else await object.punch(tx, spread === 'first' ? { soleDkey: FIRST_CHUNK } : { likelyDkey: FIRST_CHUNK });
+  }
+
+  private note(effect: 'removes' | 'adds'): void {
+    this.effects.add(effect);
+    this.tx.intend(this.intent ?? (this.effects.has('adds') ? undefined : 'free'));
   }
 
   private async dropLinks(ids: readonly ObjectId[], spread: Spread): Promise<void> {

@@ -19,11 +19,15 @@ export class Charge implements QuotaCharge {
     private readonly container: VosObjects,
     private readonly updates: readonly ShardUpdate[],
     readonly bytes: number,
-    private readonly isRemovalOrLock: boolean,
+    private readonly isReplacementOrLock: boolean,
   ) {}
 
   get isEssential(): boolean {
-    return this.isRemovalOrLock || this.bytes === 0;
+    return this.isReplacementOrLock;
+  }
+
+  get isFreeing(): boolean {
+    return this.bytes === 0 || (this.write.input.head.flags & ObjFlag.FREES) !== 0;
   }
 
   get isGranted(): boolean {
@@ -35,7 +39,7 @@ export class Charge implements QuotaCharge {
   }
 
   amendsRecords(): boolean {
-    return this.updates.every((update) => this.amends(update));
+    return (this.write.input.head.flags & ObjFlag.STORES) === 0 && this.updates.every((update) => this.amends(update));
   }
 
   canWait(): boolean {

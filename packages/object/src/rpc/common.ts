@@ -18,6 +18,10 @@ export const ObjFlag = {
   OF_PAST: 1 << 11,
   /** Only whether the keys exist. */
   CHECK_EXISTENCE: 1 << 12,
+  /** Not in DAOS: a transaction whose updates serve to remove data. It may use the reserve for that. */
+  FREES: 1 << 13,
+  /** Not in DAOS: a transaction that uses no reserve, although it punches. */
+  STORES: 1 << 14,
   /** The client has retried ten times or more. */
   MAYBE_STARVE: 1 << 15,
   /** Not in DAOS: a query, or a fetch that finds less than it asks for, fails with DER_EP_OLD if the object was punched as a whole. */
@@ -26,7 +30,7 @@ export const ObjFlag = {
   KNOWS_LAYOUTS: 1 << 17,
   /** Not in DAOS: the client keeps the bounds of arrays. Without `NOT_AFTER`, an epoch in the head is one at which the bound covered the dkey. */
   KEEPS_BOUNDS: 1 << 18,
-  /** From a leader, not in DAOS: the transaction punches something, on any target. A quota lets it pass. */
+  /** From a leader, not in DAOS: the transaction punches something, on any target. */
   REMOVES: 1 << 19,
   CONTAIN_LEADER: 1 << 20,
   DESCENDING_ORDER: 1 << 21,

@@ -2,6 +2,7 @@ import { DaosError, type ObjectId, type Uuid } from '@daos/common';
 import { SpaceGrants, type EcStripe, type VosUsage } from '@daos/vos';
 
 import { stripeOf } from '../aggregate/stripe_of.js';
+import { FreeingReserve } from './freeing_reserve.js';
 import type { ReclaimLag } from './reclaim_lag.js';
 import { freeOfQuota, freeOfTotalQuota, hasLimits, type Figures, type Limits, type QuotaState } from './reports.js';
 import { Slice, type Spent } from './slice.js';
@@ -18,7 +19,9 @@ const WAIT_MS = 3000;
 /** A modification that stores something on a target. */
 export interface QuotaCharge {
   readonly bytes: number;
-  /** Users need it to delete or to read. If it is small, it passes at the quota too, out of a reserve. */
+  /** Its client has declared that it only serves to free space. It has a reserve of its own. */
+  readonly isFreeing?: boolean;
+  /** It is a lock, or replaces keys, as a rename does. If it is small, it passes at the quota too, out of a reserve. */
   readonly isEssential: boolean;
   /** Its client has acknowledged it under a grant of space. */
   readonly isGranted: boolean;
@@ -58,6 +61,7 @@ export class Allowance implements Spent {
   private readonly grants = new SpaceGrants();
   /** What clients may still send under their grants. */
   private promisedBytes = 0;
+  private readonly freeing = new FreeingReserve();
   private reserveBytes = RESERVE_BYTES;
   /** The lowest figures here at a refill of the reserve since the container is full. */
   private least = { usedBytes: Infinity, totalBytes: Infinity };
@@ -103,12 +107,13 @@ export class Allowance implements Spent {
   /** Charges a modification, or returns its failure: DER_QUOTA_LIMIT, or DER_UPDATE_AGAIN when it has to wait. */
   refusal(charge: QuotaCharge): Promise<never> | undefined {
     const { bytes, isGranted } = charge;
-    const isExempt = isGranted || (charge.isEssential && bytes <= ESSENTIAL_BYTES_MAX);
+    const isExempt = isGranted || charge.isFreeing === true || (charge.isEssential && bytes <= ESSENTIAL_BYTES_MAX);
     if (this.host.lag.isBehind && !isExempt && charge.canWait?.()) return Promise.reject(this.reclaiming());
     if (this.fitsSlices(charge)) {
       this.admittedBytes += Math.max(KEYS_BYTES, bytes);
       if (this.ofQuota.isHalfSpent(this) || this.ofTotal.isHalfSpent(this)) void this.renew();
-    } else if (this.fitsReserve(charge)) this.reserveBytes -= KEYS_BYTES + bytes;
+    } else if (charge.isFreeing && !this.freeing.isSpent) this.freeing.spend(KEYS_BYTES + bytes);
+    else if (this.fitsReserve(charge)) this.reserveBytes -= KEYS_BYTES + bytes;
     else if (isGranted && this.isFull && this.promisedBytes > 0) this.promisedBytes -= bytes;
     else return Promise.reject(this.failure(charge));
     return undefined;
@@ -141,6 +146,7 @@ export class Allowance implements Spent {
   }
 
   private fitsReserve(charge: QuotaCharge): boolean {
+    if (charge.isFreeing) return !this.freeing.isSpent;
     return this.reserveBytes > 0 && charge.bytes <= ESSENTIAL_BYTES_MAX && (charge.isEssential || charge.amendsRecords?.() === true);
   }
 
@@ -170,6 +176,7 @@ export class Allowance implements Spent {
     this.limits = state;
     this.ofQuota = new Slice(state.quotaBytes, freeOfQuota(state), state.targetCount, { admittedBytes, writtenBytes });
     this.ofTotal = new Slice(state.totalQuotaBytes, freeOfTotalQuota(state), state.targetCount, { admittedBytes, writtenBytes });
+    this.freeing.observe(state, this.isFull);
     if (!this.isFull) {
       this.reserveBytes = RESERVE_BYTES;
       this.least = { usedBytes: Infinity, totalBytes: Infinity };
@@ -178,6 +185,8 @@ export class Allowance implements Spent {
 
   private failure(charge: QuotaCharge): DaosError {
     const { container, state } = this;
+    if (charge.isFreeing && state && !this.freeing.isExceeded)
+      return new DaosError('UPDATE_AGAIN', `waiting for the reserve of container ${container}`);
     if (state && this.ofQuota.bytes === 0 && this.addsUse(charge)) {
       return new DaosError(
         'QUOTA_LIMIT',

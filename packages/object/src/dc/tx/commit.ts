@@ -73,6 +73,7 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
     private readonly sessionFlags = 0,
     readonly guard?: BoundGuard,
     private id = cont.pool.system.hlc.get(),
+    private readonly intentFlag = 0,
   ) {
     this.scratch = given.some(({ obj }) => obj.erasure) ? new Scratch() : undefined;
     const operations = (this.operations = this.scratch ? spreadOperations(given, this.scratch) : given);
@@ -117,7 +118,7 @@ export class TxCommit implements ReplicaRoute, ShardTarget {
   async send({ timeoutMs, signal }: ObjOptions): Promise<Epoch> {
     const { reliance } = this;
     const options = { timeoutMs, signal, epoch: reliance.until };
-    const always = this.sessionFlags | (this.operations.some(({ obj }) => obj.isBounded) ? ObjFlag.KEEPS_BOUNDS : 0);
+    const always = this.sessionFlags | this.intentFlag | (this.operations.some(({ obj }) => obj.isBounded) ? ObjFlag.KEEPS_BOUNDS : 0);
     for (let isRenamed = false; ; isRenamed = true) {
       const flags = always | (this.isUndecided ? ObjFlag.RESEND : 0) | (options.epoch === undefined ? 0 : ObjFlag.NOT_AFTER);
       const tx = { id: this.id, hasRead: this.hasRead, undecided: this.undecided, generation: this.reads.generation };

@@ -54,6 +54,8 @@ export interface TxLimits {
  * The commit makes all modifications if nothing that was read has changed, else none.
  */
 export class DcTx {
+  /** `ObjFlag.FREES`, `ObjFlag.STORES` or 0, for the commit of this attempt. */
+  intentFlag = 0;
   private current: TxState = 'open';
   /** When the transaction first began. A restart keeps it, because later writes need not be visible to it. */
   private readonly beganMs = performance.now();
@@ -293,7 +295,8 @@ export class DcTx {
         if (!mayRely || !reliance.add(lease)) this.record.add(lease.expectation);
       }
       const reads = { epoch: this.readEpoch, mapVersion: this.mapVersion, generation: this.decidedIn };
-      return new TxCommit(this.cont, reads, this.record.operations, reliance, this.options.sessionFlags, this.options.guard, id);
+      const { sessionFlags, guard } = this.options;
+      return new TxCommit(this.cont, reads, this.record.operations, reliance, sessionFlags, guard, id, this.intentFlag);
     } catch (error) {
       reliance.end();
       throw error;
@@ -301,6 +304,7 @@ export class DcTx {
   }
 
   private forget(): void {
+    this.intentFlag = 0;
     this.leases.length = 0;
     this.expectations.length = 0;
     this.record = new TxRecord();

@@ -13,7 +13,8 @@ import { isCheck, isOfOneDkey, hasValuesAt, isReadOnly, isUpdate, TxParts, type 
 import { stepsOf, type TxStep } from './tx_steps.js';
 import type { ObjWrite, WriteTask } from '../write.js';
 
-/** Of the values that a removal may rewrite on a full target. */
+/** Of the values that a transaction may write on a full target. The index of a key's versions has up to 256 KiB. */
+const FREEING_BYTES_MAX = 512 * 1024;
 const REWRITTEN_BYTES_MAX = 16 * 1024;
 
 /** Serves OBJ_DEPOSIT. It never waits for another request, so deposits cannot deadlock with the transactions that use them. */
@@ -95,7 +96,7 @@ async function serveOperations(
         admitted.handle.container,
         modifications.flatMap(({ update }) => update ?? []),
         bytes,
-        tx.isRemoval || updates.every(({ op }) => isSuperblock(op.oid)),
+        tx.isReplacement || updates.every(({ op }) => isSuperblock(op.oid)),
       )
     : undefined;
   const waiting = charge && awaitAllowance(target, admitted, input.head, charge);
@@ -108,7 +109,7 @@ async function serveOperations(
     make: (dtx) => {
       // readers ask all shards, and only the leader knows until then
       dtx.mustCommitNow = true;
-      const isFreeing = tx.isRemoval && onlyRewrites(container, own, modifications);
+      const isFreeing = mayUseReserve(container, input.head, tx, own, modifications);
       return make(container, dtx, steps, spaceFlagsOf(input.head) | (isFreeing ? VosFlag.CRIT : 0));
     },
     modifies,
@@ -125,10 +126,13 @@ async function serveOperations(
   return write.run(task);
 }
 
-/** A removal may have to lower a link count or shorten a list. That adds no use, so it shares the reserve of punches. */
-function onlyRewrites(container: VosObjects, own: readonly TxPart[], modifications: readonly TxStep[]): boolean {
+/** Whether it shares the reserve of punches. Clients up to 0.7.0 declare no intent, so a replacement that adds no use does too. */
+function mayUseReserve(container: VosObjects, { flags }: ObjHead, tx: TxParts, own: readonly TxPart[], steps: readonly TxStep[]): boolean {
+  const isDeclared = (flags & ObjFlag.FREES) !== 0;
+  if (!isDeclared && !tx.isReplacement) return false;
   const bytes = own.reduce((sum, { op, value }) => sum + (isUpdate(op) ? value.length : 0), 0);
-  return bytes <= REWRITTEN_BYTES_MAX && modifications.every(({ update }) => !update || container.addsUse?.(update) === false);
+  if (isDeclared) return bytes <= FREEING_BYTES_MAX;
+  return bytes <= REWRITTEN_BYTES_MAX && steps.every(({ update }) => !update || container.addsUse?.(update) === false);
 }
 
 async function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[], spaceFlags: number): Promise<void> {

@@ -51,7 +51,7 @@ export class TxParts {
     const { input } = this;
     const own = this.at(place);
     const told =
-      (this.isReadOnly ? ObjFlag.READ_ONLY : 0) | (this.isOfOneDkey ? ObjFlag.ONE_DKEY : 0) | (this.isRemoval ? ObjFlag.REMOVES : 0);
+      (this.isReadOnly ? ObjFlag.READ_ONLY : 0) | (this.isOfOneDkey ? ObjFlag.ONE_DKEY : 0) | (this.isReplacement ? ObjFlag.REMOVES : 0);
     const flags = (input.head.flags & ~(ObjFlag.READ_ONLY | ObjFlag.ONE_DKEY)) | told;
     const ops = own.map(({ op, shards }) => ({ ...op, places: shards.flatMap((shard) => [place, shard]) }));
     return {
@@ -60,9 +60,10 @@ export class TxParts {
     };
   }
 
-  /** It punches keys or values, on any participant. */
-  get isRemoval(): boolean {
+  /** It punches keys or values, on any participant, and its client has not declared that it needs space. */
+  get isReplacement(): boolean {
     const { head, ops } = this.input;
+    if ((head.flags & ObjFlag.STORES) !== 0) return false;
     return (this.removes ??= (head.flags & ObjFlag.REMOVES) !== 0 || ops.some(isPunch));
   }
 
