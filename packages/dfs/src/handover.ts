@@ -6,6 +6,7 @@ import { decodeImplicitMark, implicitMark } from './keyspace/annotation.js';
 import { Xattr } from './keyspace/entries.js';
 import { barrierOf, permissionsOf } from './keyspace/exposure.js';
 import { UploadRecords } from './keyspace/upload_records.js';
+import { decodeCustody, encodeCustody } from './keyspace/versions/custody.js';
 import { KEPT_XATTR, decodeKept, encodeKept } from './keyspace/versions/kept.js';
 import { HISTORY_NAMES, S_ISGID, S_ISUID, type Inode } from './layout.js';
 import { dfsMount, readRoots } from './mount.js';
@@ -45,6 +46,14 @@ export async function handOverFiles(container: Container, handover: FileHandover
   await walkTree(root, { order: 'depthFirst', list: (oid) => inodesIn(fs.openDirectoryObject(oid)), visit });
   const table = await entryFetch(fs.shared, HISTORY_NAMES.table);
   if (table) for await (const entries of inodesIn(fs.openDirectoryObject(table.oid), () => true, [KEPT_XATTR])) await visit(entries);
+  const keys = await entryFetch(fs.shared, HISTORY_NAMES.keys);
+  if (keys) {
+    await walkTree(keys.oid, {
+      order: 'depthFirst',
+      list: (oid) => inodesIn(fs.openDirectoryObject(oid), (name) => name.toString('latin1').endsWith('/')),
+      visit: (entries) => forEachLimit(entries, UPDATES_IN_FLIGHT, (entry) => handOverCustody(entry, handover)),
+    });
+  }
   const records = new UploadRecords(fs);
   for (const upload of await records.uploads()) {
     if (upload.uid === handover.from.uid) await records.putUpload({ ...upload, uid: handover.to.uid });
@@ -74,16 +83,25 @@ async function handOverEntry({ folder, name, inode, xattrs }: Entry, handover: F
   if (creator) values.set(Xattr.mark, implicitMark(heirOf(creator, permissions, handover)));
   if (xattrs.has(KEPT_XATTR)) {
     const kept = decodeKept(xattrs.get(KEPT_XATTR));
-    const above = kept.above.map(permissionsOf).map((former) => ({
-      inode: { ...former.inode, ...heirOf(former.inode, former, handover) },
-      acl: former.acl && aclOfHeir(former.acl, handover),
-    }));
+    const above = kept.above.map(permissionsOf).map((former) => permissionsOfHeir(former, handover));
     values.set(KEPT_XATTR, encodeKept({ ...kept, above: above.map(barrierOf) }));
   }
   const changed = [...values].filter(([key, value]) => !xattrs.get(key)?.equals(value));
   const { uid, gid } = heirOf(inode, permissions, handover);
   if (uid === inode.uid && gid === inode.gid && changed.length === 0) return;
   await entryChange(undefined, folder, name, { uid, gid, mode: uid === inode.uid ? inode.mode : inode.mode & ~S_ISUID }, changed);
+}
+
+/** The directories of the key tree keep the permissions of removed directories. */
+async function handOverCustody({ folder, name, xattrs }: Entry, handover: FileHandover): Promise<void> {
+  const custody = decodeCustody(xattrs.get(Xattr.mark));
+  if (!custody?.last) return;
+  const mark = encodeCustody({ ...custody, last: permissionsOfHeir(custody.last, handover) });
+  await entryChange(undefined, folder, name, {}, [[Xattr.mark, mark]]);
+}
+
+function permissionsOfHeir(former: Permissions, handover: FileHandover): Permissions {
+  return { inode: { ...former.inode, ...heirOf(former.inode, former, handover) }, acl: former.acl && aclOfHeir(former.acl, handover) };
 }
 
 function heirOf({ uid, gid }: Owner, { inode: { mode }, acl }: Permissions, { from, to, isSameGroup }: FileHandover): Owner {

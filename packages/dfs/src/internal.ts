@@ -8,6 +8,8 @@ export { markAlive, treeChanges } from './history/tree_changes.js';
 export { TreeView } from './history/tree_view.js';
 export { AnnotationOffset } from './keyspace/annotation.js';
 export { Xattr } from './keyspace/entries.js';
+export { CustodyKind, CustodyOffset } from './keyspace/versions/custody.js';
+export { historyUsage, type HistoryUsage } from './keyspace/versions/usage.js';
 export {
   AKEY_INODE,
   AKEY_SYMLINK,

@@ -15,6 +15,7 @@ import {
 } from '../src/keyspace/annotation.js';
 import { Xattr } from '../src/keyspace/entries.js';
 import { UploadRecords } from '../src/keyspace/upload_records.js';
+import { decodeCustody, encodeCustody } from '../src/keyspace/versions/custody.js';
 import { KEPT_XATTR, decodeKept, encodeKept, keptName } from '../src/keyspace/versions/kept.js';
 import { decodeVersioning, encodeVersioning } from '../src/keyspace/versions/status.js';
 import { derivedStamp, impliedMarkerId, nullStamp, splitStamp, withStamp } from '../src/keyspace/versions/version_id.js';
@@ -138,6 +139,27 @@ describe('version 1 of the records of the version history', () => {
     const record = { position: 31n, isMarker: false, retiredMs: 6, above: [{ inode: { mode: 0o40700, uid: 5, gid: 4 }, acl: 'Ag==' }] };
     expect([KEPT_XATTR, String(encodeKept(record)), decodeKept(Buffer.from(sample))]).toEqual(['daos.version', sample, record]);
     expect(() => decodeKept(Buffer.from(sample.replace(':1,', ':2,')))).toThrow(/later release/);
+  });
+
+  it('has the time of a version, and the ID of the removal after it, as 0.8.0 writes them', () => {
+    const sample = '{"version":1,"position":"1f","isMarker":true,"sinceMs":5,"retiredMs":6,"above":[]}';
+    const record = { position: 31n, isMarker: true, sinceMs: 5, retiredMs: 6, above: [] };
+    expect([String(encodeKept(record)), decodeKept(Buffer.from(sample)), impliedMarkerId('d/k', 31n)]).toEqual([
+      sample,
+      record,
+      '0000000000000000dccee3bda7b092ad',
+    ]);
+  });
+
+  it.each([
+    ['0103060000000000000009000000000000000700000000000000', { sinceMs: 6, holder: { lo: 9n, hi: 7n } }],
+    ['01040600000000000000', { sinceMs: 6 }],
+    [
+      `01040600000000000000${Buffer.from('{"inode":{"mode":16877,"uid":5,"gid":4}}').toString('hex')}`,
+      { sinceMs: 6, last: { inode: { mode: 0o40755, uid: 5, gid: 4 }, acl: undefined } },
+    ],
+  ])('has the custodian %s', (sample, custody) => {
+    expect([encodeCustody(custody).toString('hex'), decodeCustody(Buffer.from(sample, 'hex'))]).toEqual([sample, custody]);
   });
 });
 

@@ -121,7 +121,7 @@ describe('the version history', () => {
       for (; result === '200'; count++) result = await outcome(`PUT ${key}`, { body });
       expect([result, count < 80]).toEqual(['403 QuotaExceeded', true]);
     }
-    await bucket.delete('large');
+    expect(await outcome('DELETE large')).toBe('403 QuotaExceeded');
     await bucket.purge((await bucket.list()).versions);
     await until(async () => (await outcome('PUT large', { body: DATA.subarray(0, MIB) })) === '200', 200);
     expect(await leaked()).toEqual([]);
@@ -218,7 +218,7 @@ describe('the version history', () => {
       }
       return found;
     };
-    for (const count of [1000, 10_000]) expect(await costs(count)).toEqual({ get: 3, getOld: 7, list: 7, listVersions: 23, resume: 30 });
+    for (const count of [1000, 10_000]) expect(await costs(count)).toEqual({ get: 3, getOld: 9, list: 7, listVersions: 25, resume: 34 });
     expect((await versioned().list()).versions.map(({ id }) => id)).toEqual(ids.toReversed());
     await keyspace.close();
   }, 900_000);
@@ -244,7 +244,7 @@ describe('the version history', () => {
     const newKeys = await write('d', 'e', 'f');
     // The first of a series expects the other kind.
     expect([...overwrites, ...newKeys].map(({ commits }) => commits)).toEqual([2, 1, 1, 1, 1, 1]);
-    expect([overwrites[2]!.reads, newKeys[2]!.reads]).toEqual([status ? 2 : 1, 0]);
+    expect([overwrites[2]!.reads, newKeys[2]!.reads]).toEqual(status ? [2, 1] : [1, 0]);
     await keyspace.close();
   });
 });

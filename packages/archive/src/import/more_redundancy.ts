@@ -15,6 +15,8 @@ import { OTYPE_FILE, dfsMount, sharedName } from '@daos/dfs';
 import {
   AKEY_INODE,
   AnnotationOffset,
+  CustodyKind,
+  CustodyOffset,
   InodeOffset,
   OTYPE_DIRECTORY,
   ROOT_NAME,
@@ -34,6 +36,8 @@ import { superblockOf, type ObjectRecord, type Progress, type PunchRecord, type 
 import type { Translation } from './importer.js';
 
 const AKEY_ANNOTATION = xattrKey(Xattr.annotation);
+const AKEY_MARK = xattrKey(Xattr.mark);
+const OID_BYTES = 16;
 
 /** What a copy with more redundancy could not keep. */
 export interface Uncarried {
@@ -166,6 +170,8 @@ export class MoreRedundancy implements Translation {
       this.resetWeakClass(bytes, InodeOffset.CLASS);
     }
     if (AKEY_ANNOTATION.equals(akey) && bytes.length >= AnnotationOffset.PAYLOAD) replaceId(AnnotationOffset.OID);
+    const isCustody = bytes[CustodyOffset.KIND] === CustodyKind.HELD && bytes.length === CustodyOffset.HOLDER + OID_BYTES;
+    if (isCustody && AKEY_MARK.equals(akey)) replaceId(CustodyOffset.HOLDER);
     if (SUPERBLOCK_DKEY.equals(dkey) && /^DFS_\w*OBJ_CLASS$/.test(Buffer.from(akey).toString())) this.resetWeakClass(bytes, 0);
     return bytes;
   }

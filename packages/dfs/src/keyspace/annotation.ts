@@ -29,7 +29,7 @@ export interface KeyInfo extends ContentVersion {
   readonly pathCtimeNs: bigint;
   readonly uid: number;
   readonly file: Permissions;
-  /** The directories of the key, from the root down. Those of an old version may be gone. */
+  /** The directories of the key, from the root down. Those of an old version may be gone, or be as a keyspace has removed them. */
   readonly above: readonly Permissions[];
   readonly annotation: Buffer | undefined;
   /** The file was written or copied since it was annotated, so the annotation describes other content. */
@@ -44,6 +44,8 @@ export interface Version {
   readonly id: string;
   /** It stands for a deletion, and has no data. */
   readonly isMarker: boolean;
+  /** When it became the latest version. Only listings have it for the current file. */
+  readonly sinceMs?: number;
   /** When it entered the history, and the directories that the key had then. The current file has neither. */
   readonly retiredMs?: number;
   readonly formerAbove?: readonly Permissions[];

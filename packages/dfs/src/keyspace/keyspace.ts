@@ -199,7 +199,7 @@ export class Keyspace {
     key: string,
     user: User,
     condition?: Condition,
-    version: Pick<Deletion, 'versionId' | 'sparesLatest'> = {},
+    version: Pick<Deletion, 'versionId' | 'sparesLatest' | 'ownsHistory'> = {},
   ): Promise<Deleted | undefined> {
     return this.deleter.delete({ path: parseKey(key), user, condition, ...version });
   }

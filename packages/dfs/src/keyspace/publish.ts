@@ -20,6 +20,7 @@ import type { Staged } from './unnamed.js';
 import { Chain } from './versions/chain.js';
 import type { Copy } from './versions/copies.js';
 import type { Kept } from './versions/kept.js';
+import { replaceCustodian } from './versions/key_tree.js';
 import { idOf, newStamp, withStamp, type Stamp } from './versions/version_id.js';
 
 const UMASK = 0o022;
@@ -116,7 +117,7 @@ export class Publisher {
     const name = Buffer.from(request.path.name, 'latin1');
     const { target, stamp, moved, isAssumedFree } = await this.supersede(walk, change, request, copy);
     const { existing, model } = target;
-    const parent = await this.createParents(walk, change, target, request.user);
+    const parent = await this.createParents(walk, change, target, request);
     walk.hasGuessed = isAssumedFree && target.missing.length === 0;
     if (walk.hasGuessed) entryExpect(tx, parent.object, name, undefined);
     if (!moved) await this.clear(change, target);
@@ -130,7 +131,6 @@ export class Publisher {
     const entry = { inode: { ...made.inode, mode, ...(isStaged && { chunkSize: content.chunkSize }) }, target: undefined, xattrs };
     const described = isStaged ? content : { oid, size: content.length, epoch: 0n };
     entry.xattrs.set(Xattr.annotation, encodeAnnotation(described, withStamp(stamp, annotation)));
-    // A commit with a punch counts as a removal, and would use the reserve of a full quota although it frees nothing.
     const leavesRemains = moved && (existing?.named.sharedId !== undefined || [...moved.keys()].some((key) => !xattrs.has(key)));
     if (existing && leavesRemains) await change.erase(existing.named);
     if (isStaged) await content.handOver(tx);
@@ -158,7 +158,8 @@ export class Publisher {
   async restore(walk: Walk, change: Change, request: Publication, chain: Chain, kept: Kept, replaced?: Entry): Promise<void> {
     const { path, user } = request;
     const { info } = kept;
-    const former = info.version.formerAbove ?? [];
+    const barriers = info.version.formerAbove ?? [];
+    const former = barriers.map((directory, depth) => info.above[depth] ?? directory);
     const target = replaced
       ? { ...(await walk.to(path.parents, user, path.key)), existing: replaced, model: undefined, tree: [] }
       : await this.target(walk, request);
@@ -167,21 +168,22 @@ export class Publisher {
       const payload = decodeAnnotation(entry.xattrs.get(Xattr.annotation))?.payload ?? Buffer.alloc(0);
       return this.storeDirectory(walk, change, request, target, payload, info.mtimeNs, [...former, kept.entry]);
     }
-    const parent = await this.createParents(walk, change, target, user, former);
+    const parent = await this.createParents(walk, change, target, request, former);
     await this.clear(change, target);
     walk.adds(parent.object, path.name);
-    const opened = formerBarriers(info).filter((directory) => former.indexOf(directory) < target.above.length);
+    const opened = formerBarriers(info).filter((directory) => barriers.indexOf(directory) < info.above.length);
     const mode = exposedMode(kept.entry, opened.length > 0 ? { ...exposureOfCopy(kept.entry, opened), denied: 0 } : undefined);
     await change.add({ folder: parent.object, name: Buffer.from(path.name, 'latin1') }, { ...entry, inode: { ...entry.inode, mode } });
   }
 
-  /** A new key of a file needs nothing of its history, unless it replaces a null version there. */
+  /** A file without a history needs no more of it. Versions that appear after that check have a file, which the commit finds. */
   private async supersede(walk: Walk, change: Change, request: Publication, copy: Copy | undefined): Promise<Superseded> {
     const { path, user, proposedId } = request;
     const chain = await Chain.of(this.fs, walk, path);
     const reached = await walk.to(path.parents, user, path.key);
     const isLikelyFree = reached.missing.length > 0 || !reached.directory.isBeingOverwritten;
-    const isAssumedFree = walk.mayGuess && isLikelyFree && !path.isDirectory && !chain?.isSuspended;
+    const mayGuess = walk.mayGuess && isLikelyFree && !path.isDirectory && !chain?.isSuspended;
+    const isAssumedFree = mayGuess && !(await chain?.hasHistory());
     const proposed = proposedId === undefined || chain?.isSuspended ? undefined : { address: proposedId, isNull: false };
     if (!chain || isAssumedFree) {
       return {
@@ -207,17 +209,17 @@ export class Publisher {
   private async storeDirectory(
     walk: Walk,
     change: Change,
-    { path, user }: Publication,
+    request: Publication,
     target: Target,
     annotation: Uint8Array,
     mtimeNs: bigint,
     former: readonly Permissions[] = [],
   ): Promise<void> {
-    const { existing } = target;
+    const [{ path, user }, { existing }] = [request, target];
     if (!existing) {
-      const parent = await this.createParents(walk, change, target, user, former);
+      const parent = await this.createParents(walk, change, target, request, former);
       walk.adds(parent.object, path.name);
-      await this.createDirectory(change, parent, path.name, user, former[path.parents.length + 1], annotation);
+      await this.createDirectory(walk, change, parent, [...path.parents, path.name], user, former[path.parents.length + 1], annotation);
       return;
     }
     const value = encodeAnnotation({ oid: existing.inode.oid, size: 0, epoch: 0n }, annotation);
@@ -244,19 +246,21 @@ export class Publisher {
     walk: Walk,
     change: Change,
     { directory, above, missing }: Reached,
-    user: User,
+    { path, user }: Publication,
     former: readonly Permissions[] = [],
   ): Promise<Holder> {
     let parent: Holder = { inode: directory.entry.inode, defaultAcl: directory.entry.defaultAcl, object: directory.object };
     if (missing[0] !== undefined) walk.adds(parent.object, missing[0]);
-    for (const [i, name] of missing.entries()) parent = await this.createDirectory(change, parent, name, user, former[above.length + i]);
+    for (let depth = above.length; depth < above.length + missing.length; depth++)
+      parent = await this.createDirectory(walk, change, parent, path.parents.slice(0, depth), user, former[depth]);
     return parent;
   }
 
   private async createDirectory(
+    walk: Walk,
     change: Change,
     parent: Holder,
-    name: ByteString,
+    names: readonly ByteString[],
     user: User,
     former: Permissions | undefined,
     annotation?: Uint8Array,
@@ -266,7 +270,8 @@ export class Publisher {
     const entry = former ? withPermissions(fresh, former) : fresh;
     const xattrs = new Map(entry.xattrs).set(Xattr.mark, implicitMark(entry.inode));
     if (annotation) xattrs.set(Xattr.annotation, encodeAnnotation({ oid, size: 0, epoch: 0n }, annotation));
-    await change.add({ folder: parent.object, name: Buffer.from(name, 'latin1') }, { ...entry, xattrs });
+    await change.add({ folder: parent.object, name: Buffer.from(names.at(-1) ?? '', 'latin1') }, { ...entry, xattrs });
+    await replaceCustodian(walk, change, names, { to: oid });
     return { object: this.fs.openDirectoryObject(oid), ...asParent(entry) };
   }
 }

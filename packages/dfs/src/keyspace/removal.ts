@@ -15,6 +15,7 @@ import type { Directory, Paths, Walk } from './paths.js';
 import { newDirectory, type Publication } from './publish.js';
 import { currentInfo } from './sizes.js';
 import { emptyDirectoriesBelow } from './trees.js';
+import { replaceCustodian } from './versions/key_tree.js';
 import { versioningOf } from './versions/status.js';
 
 const DIRECTORIES_IN_FLIGHT = 16;
@@ -48,7 +49,7 @@ export class Remover {
     if (!path.isDirectory) {
       walk.removes(parent.object, path.name);
       await change.remove([entry.named]);
-    } else if (!(await this.removeIfDisposable(walk, change, parent, entry, user)) && entry.annotation) {
+    } else if (!(await this.removeIfDisposable(walk, change, parent, [...path.parents, path.name], entry, user)) && entry.annotation) {
       const xattrs = { [Xattr.annotation]: undefined, [Xattr.mark]: entry.mark ?? implicitMark(user) };
       await entryChange(change.tx, entry.holder, entry.dkey, {}, Object.entries(xattrs));
     }
@@ -146,12 +147,19 @@ export class Remover {
       const entry = missing.length === 0 ? await walk.entry(directory, name) : undefined;
       if (!entry || kindOf(entry) !== 'directory' || !decodeImplicitMark(entry.mark) || entry.annotation) return undefined;
       requireRemovable(user, directory.entry, entry, name);
-      return (await this.removeIfDisposable(walk, change, directory, entry, user)) ? directory : undefined;
+      return (await this.removeIfDisposable(walk, change, directory, [...parents, name], entry, user)) ? directory : undefined;
     });
   }
 
   /** Only an empty directory that is still as a key would create it: anything that a user has set on it would be lost. */
-  private async removeIfDisposable(walk: Walk, change: Change, parent: Directory, entry: Entry, user: User): Promise<boolean> {
+  private async removeIfDisposable(
+    walk: Walk,
+    change: Change,
+    parent: Directory,
+    names: readonly ByteString[],
+    entry: Entry,
+    user: User,
+  ): Promise<boolean> {
     const { inode, holder, dkey } = entry;
     const fresh = newDirectory(this.fs, parent.entry, decodeImplicitMark(entry.mark)?.owner ?? user, inode.oid);
     const isInherited = (name: 'acl' | 'defaultAcl'): boolean =>
@@ -165,6 +173,7 @@ export class Remover {
     if (child || !xattrs.every((name) => Object.values<string>(Xattr).includes(name))) return false;
     walk.removes(holder, dkey.toString('latin1'));
     await change.remove([entry.named]);
+    await replaceCustodian(walk, change, names, { from: entry });
     return true;
   }
 }

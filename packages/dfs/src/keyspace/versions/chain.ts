@@ -6,24 +6,25 @@ import { DfsError } from '../../error.js';
 import { nowNs, type FileSystem } from '../../file_system.js';
 import { S_IFREG, isFile, type Inode } from '../../layout.js';
 import type { Change } from '../../namespace/change.js';
-import { Access, permits, type Permissions, type User } from '../../rules/access.js';
+import { Access, permits, type User } from '../../rules/access.js';
 import { timeOfEpoch } from '../../stat.js';
 import { canReach, canRemove, encodeAnnotation, type ContentVersion, type KeyInfo, type Location } from '../annotation.js';
-import { FILE_FIELDS, Xattr, type Entry } from '../entries.js';
+import { FILE_FIELDS, Xattr, fetchEntries, type Entry } from '../entries.js';
 import { barrierOf } from '../exposure.js';
 import type { KeyPath } from '../key.js';
 import type { Walk } from '../paths.js';
 import { currentInfo } from '../sizes.js';
 import { CopyNeeded, type Copy } from './copies.js';
-import { KEPT_XATTR, encodeKept, keptName, readKept, type Kept, type VersionInfo } from './kept.js';
-import { addKey, removeKey } from './key_tree.js';
+import { KEPT_XATTR, encodeKept, keptName, readKept, retiredMsOf, type Kept, type VersionInfo } from './kept.js';
+import { custodiesOf, enterKey, removeKey } from './key_tree.js';
 import { SlotList } from './slot_list.js';
 import { historyTop, versioningOf, type Versioning } from './status.js';
+import { msOf, nsOf, sinceMsAbove, sinceMsOf } from './times.js';
 import * as ids from './version_id.js';
 import type { Stamp } from './version_id.js';
 
 /** A current version, with the stamp that gives it its ID. */
-export type Identified = VersionInfo & { readonly stamp: Stamp };
+export type Identified = VersionInfo & { readonly stamp: Stamp; readonly version: { readonly sinceMs: number } };
 
 /** The current version of a key is replaced or deleted. */
 export interface Succession {
@@ -36,26 +37,36 @@ export interface Succession {
   readonly copy: Copy | undefined;
 }
 
-/** Gives a current version its ID. What a mount has written, or a null version beside another, gets one that derives from the content. */
-export function identified(info: KeyInfo, { sinceNs }: Versioning, historyHasNull: boolean): Identified {
-  const { key, stamp: stored, ctimeNs } = info;
-  const claimed = stored ?? (ctimeNs <= sinceNs ? ids.nullStamp(key, ctimeNs) : undefined);
-  const stamp = claimed && ids.isStampOf(key, claimed) && !(claimed.isNull && historyHasNull) ? claimed : ids.derivedStamp(info);
-  return { ...info, stamp, version: { id: ids.idOf(stamp), isMarker: false } };
+interface Arrival {
+  readonly isMarker: boolean;
+  readonly sinceMs: number;
+  readonly implied?: VersionInfo | undefined;
 }
 
-/** A key without a file is deleted, whatever has removed the file. `newest` is the last version in its history. */
-export function markerAbove({ info }: Kept): VersionInfo {
-  const { key, version } = info;
+/** Gives a current version its ID. What a mount has written, or a null version beside another, gets one that derives from the content. */
+export function identified(info: KeyInfo, { sinceNs }: Versioning, history?: SlotList): Identified {
+  const { key, stamp: stored, ctimeNs } = info;
+  const claimed = stored ?? (ctimeNs <= sinceNs ? ids.nullStamp(key, ctimeNs) : undefined);
+  const isValid = claimed && ids.isStampOf(key, claimed) && !(claimed.isNull && history?.nullAddress !== undefined);
+  const stamp = isValid ? claimed : ids.derivedStamp(info);
+  const sinceMs = sinceMsOf(info, stamp.isNull && ctimeNs <= sinceNs, history?.newest?.position);
+  return { ...info, stamp, version: { id: ids.idOf(stamp), isMarker: false, sinceMs } };
+}
+
+/** A key without a file is deleted, whatever has removed the file. The argument is the last version in its history. */
+export function markerAbove({ info, slot, impliedId }: Kept): VersionInfo {
+  const { version } = info;
   if (version.isMarker) return info;
-  const timeNs = BigInt(version.retiredMs ?? 0) * 1_000_000n;
-  const implied = { ...version, id: ids.impliedMarkerId(key), isMarker: true };
+  const sinceMs = sinceMsAbove(version.retiredMs ?? 0, slot.position);
+  const [implied, timeNs] = [{ ...version, id: impliedId, isMarker: true, sinceMs }, nsOf(sinceMs)];
   return { ...info, size: 0, mtimeNs: timeNs, ctimeNs: timeNs, annotation: undefined, stamp: undefined, version: implied };
 }
 
 /** The versions of one key, as one transaction sees and changes them. A change ends with `save`. */
 export class Chain {
   private reading: Promise<SlotList> | undefined;
+  /** The directories of the key, once the history has gained a version. */
+  private enteredBelow: readonly Entry[] | undefined;
 
   private constructor(
     private readonly fs: FileSystem,
@@ -82,8 +93,13 @@ export class Chain {
 
   /** Only a null version depends on the history. */
   async identify(info: KeyInfo): Promise<Identified> {
-    const alone = identified(info, this.versioning, false);
-    return alone.stamp.isNull && (await this.slots()).nullAddress !== undefined ? identified(info, this.versioning, true) : alone;
+    const alone = identified(info, this.versioning);
+    return alone.stamp.isNull ? identified(info, this.versioning, await this.slots()) : alone;
+  }
+
+  /** It is not part of the transaction. */
+  async hasHistory(): Promise<boolean> {
+    return SlotList.exists(await this.table(), this.path.key);
   }
 
   /** A version in the history. It has the first claim to its ID. */
@@ -109,21 +125,32 @@ export class Chain {
       info ?? currentInfo(this.fs, location, existing, change.tx),
       existing && this.xattrsOf(existing),
     ]);
-    const current = found && (await this.identify(found));
+    const current = found && identified(found, this.versioning, slots);
+    if (!current) await this.keepRemoval(change, location);
     if (this.isSuspended) await this.dropNull(change, location, user);
     const isKept = existing && xattrs && current && !(this.isSuspended && current.stamp.isNull);
+    if (isKept) change.intend('store');
     const isMoved = isKept ? await this.keep(change, { ...existing, xattrs }, current, { location, copy }) : false;
     return { stamp: ids.newStamp(this.path.key, this.isSuspended, slots.newest?.position), moved: isMoved ? xattrs : undefined };
   }
 
-  /** Only those who could search the directories learn of it. */
-  async addMarker(change: Change, { above }: Location, { uid, gid }: User, stamp: Stamp): Promise<void> {
+  /** Only users who could search the directories see it. */
+  async addMarker(
+    change: Change,
+    location: Location,
+    owner: Pick<User, 'uid' | 'gid'>,
+    stamp: Stamp,
+    implied?: VersionInfo,
+  ): Promise<void> {
     // The times of files are those of the servers' clocks.
-    const timeNs = timeOfEpoch(change.tx.epoch);
+    const timeNs = implied?.mtimeNs ?? timeOfEpoch(change.tx.epoch);
+    const { uid, gid } = owner;
     const fields = { mode: S_IFREG | 0o444, uid, gid, mtimeNs: timeNs, ctimeNs: timeNs, chunkSize: 0, objectClass: 0 };
     const inode = { ...fields, oid: await this.newFileId(), valueLength: 0, objectHlc: 0n };
     const annotation = encodeAnnotation({ oid: inode.oid, size: 0, epoch: 0n }, ids.withStamp(stamp, Buffer.alloc(0)));
-    await this.add(change, stamp, { inode, target: undefined, xattrs: new Map([[Xattr.annotation, annotation]]) }, above, true);
+    const entry = { inode, target: undefined, xattrs: new Map([[Xattr.annotation, annotation]]) };
+    const sinceMs = sinceMsAbove(msOf(timeNs), (await this.slots()).newest?.position ?? 0n);
+    await this.add(change, stamp, entry, location, { isMarker: true, sinceMs, implied });
   }
 
   /** Removes a version with its data. */
@@ -144,8 +171,19 @@ export class Chain {
     if (!slots) return false;
     const isEmpty = slots.newest === undefined;
     await slots.save(change.tx);
-    if (isEmpty !== slots.wasEmpty) await (isEmpty ? removeKey : addKey)(this.walk, change, this.path);
+    if (this.enteredBelow) await enterKey(this.walk, change, this.path, this.enteredBelow, slots.wasEmpty);
+    else if (isEmpty && !slots.wasEmpty) await removeKey(this.walk, change, this.path);
     return isEmpty && !slots.wasEmpty;
+  }
+
+  /** Stores the marker that was implied until now, so that the key is deleted again when the new version is. */
+  private async keepRemoval(change: Change, location: Location): Promise<void> {
+    const newest = await this.newest(location);
+    if (!newest || newest.info.version.isMarker) return;
+    const { key } = location;
+    const own = { address: newest.impliedId, isNull: false };
+    const stamp = (await this.isTaken({ key, stamp: own })) ? ids.newStamp(key, false) : own;
+    await this.addMarker(change, location, newest.entry.inode, stamp, markerAbove(newest));
   }
 
   /** A write to the key replaces it for good, so that takes the right to remove or overwrite it. */
@@ -177,25 +215,32 @@ export class Chain {
     const { oid, chunkSize, epoch: objectHlc } = content;
     const fields = { mode: S_IFREG | (inode.mode & 0o7777), oid, chunkSize, objectHlc, mtimeNs: info.mtimeNs, ctimeNs: info.ctimeNs };
     const kept = { inode: { ...inode, ...fields, linkCount: undefined }, target: undefined };
-    await this.add(change, stamp, { ...kept, xattrs: new Map(xattrs).set(Xattr.annotation, annotation) }, info.above, false);
+    const record = { isMarker: false, sinceMs: info.version.sinceMs };
+    await this.add(change, stamp, { ...kept, xattrs: new Map(xattrs).set(Xattr.annotation, annotation) }, location, record);
     return isMoved;
   }
 
   /** A hard link can bring a file back whose copy is in the history. No position there is below the time of its address. */
-  private async isTaken({ key, stamp: { address } }: Identified): Promise<boolean> {
+  private async isTaken({ key, stamp: { address } }: Pick<Identified, 'key' | 'stamp'>): Promise<boolean> {
     const { newest } = await this.slots();
-    return newest !== undefined && ids.timeOf(address) <= newest.position && (await this.at({ key, above: [] }, address)) !== undefined;
+    if (newest === undefined || ids.timeOf(address) > newest.position) return false;
+    return (await fetchEntries(this.fs, await this.table(), [keptName(key, address)], this.walk.tx, FILE_FIELDS))[0] !== undefined;
   }
 
-  private async add(change: Change, stamp: Stamp, entry: WholeEntry, above: readonly Permissions[], isMarker: boolean): Promise<void> {
-    const { position } = await (await this.slots()).push(stamp);
-    const retiredMs = Number(timeOfEpoch(change.tx.epoch) / 1_000_000n);
-    const xattrs = new Map(entry.xattrs).set(KEPT_XATTR, encodeKept({ position, isMarker, retiredMs, above: above.map(barrierOf) }));
-    await change.add({ folder: await this.table(), name: keptName(this.path.key, stamp.address) }, { ...entry, xattrs });
+  /** A marker that was `implied` keeps the time and the directories of the version below it, and so gains no readers. */
+  private async add(change: Change, stamp: Stamp, entry: WholeEntry, { above }: Location, { implied, ...own }: Arrival): Promise<void> {
+    const { position } = await (await this.slots()).push(stamp, nsOf(own.sinceMs));
+    const { retiredMs = retiredMsOf(change.tx), formerAbove = above } = implied?.version ?? {};
+    const record = encodeKept({ position, ...own, retiredMs, above: formerAbove.map(barrierOf) });
+    const place = { folder: await this.table(), name: keptName(this.path.key, stamp.address) };
+    await change.add(place, { ...entry, xattrs: new Map(entry.xattrs).set(KEPT_XATTR, record) });
+    this.enteredBelow = above;
   }
 
   private async at(location: Location, address: string | undefined): Promise<Kept | undefined> {
-    return address === undefined ? undefined : (await readKept(this.fs, await this.table(), [{ location, address }], this.walk.tx))[0];
+    if (address === undefined) return undefined;
+    const [table, custodies] = await Promise.all([this.table(), custodiesOf(this.walk, this.path.parents)]);
+    return (await readKept(this.fs, table, [{ location: { ...location, custodies }, address }], this.walk.tx))[0];
   }
 
   /** Those that go with a version. Most files have only the ones that were read with their entry. */

@@ -2,7 +2,7 @@ import type { FileSystem } from '../../file_system.js';
 import type { Change } from '../../namespace/change.js';
 import { FileLink } from '../../namespace/lookup.js';
 import { DfsError } from '../../error.js';
-import { Access, requireAccess, requireRemovable } from '../../rules/access.js';
+import { Access, ROOT_USER, requireAccess, requireRemovable } from '../../rules/access.js';
 import { canRemove, type KeyInfo, type Location } from '../annotation.js';
 import type { Entry } from '../entries.js';
 import { findKey, type Directory, type Paths, type Walk } from '../paths.js';
@@ -13,13 +13,15 @@ import { Chain, markerAbove } from './chain.js';
 import { changeWithCopy, type Copy } from './copies.js';
 import type { Kept } from './kept.js';
 import { pruneKeyTree } from './key_tree.js';
-import { NULL_VERSION, idOf, impliedMarkerId } from './version_id.js';
+import { NULL_VERSION, idOf, mayBeImplied } from './version_id.js';
 
 export interface Deletion extends Publication {
   /** This version is removed for good. Without one, a keyspace that keeps versions gets a delete marker. */
   readonly versionId?: string | undefined;
   /** Nothing happens if that version is the latest of its key. */
   readonly sparesLatest?: boolean | undefined;
+  /** The user may remove any version in the history, whatever its permissions are. They decide whether another becomes current. */
+  readonly ownsHistory?: boolean | undefined;
 }
 
 /** The marker that was added, or the version that was removed. */
@@ -68,7 +70,9 @@ export class Deleter {
     const chain = await Chain.of(this.fs, walk, path);
     if (!chain)
       return { parent: (versionId ?? NULL_VERSION) === NULL_VERSION ? await this.remover.removeOne(walk, change, deletion) : undefined };
-    const [{ entry, location, directory, hasParent }] = await Promise.all([findKey(walk, path, user, FileLink.MOVE), chain.slots()]);
+    const finder = deletion.ownsHistory && versionId !== undefined ? ROOT_USER : user;
+    const [{ entry, location, directory, hasParent }] = await Promise.all([findKey(walk, path, finder, FileLink.MOVE), chain.slots()]);
+    if (versionId !== undefined) change.intend('free');
     const current = await currentInfo(this.fs, location, entry, change.tx);
     const attempt = { ...deletion, walk, change, chain, location, directory, entry, current };
     const deleted = await (versionId === undefined ? this.mark(attempt, copy) : this.removeVersion(attempt, versionId));
@@ -111,6 +115,7 @@ export class Deleter {
     const { walk, change, chain, path, user, condition, directory, entry } = attempt;
     const info = await chain.identify(current);
     if (!entry || info.version.id !== id) return undefined;
+    for (const parent of info.above) requireAccess(user, parent, Access.SEARCH, path.key);
     requireRemovable(user, directory.entry, entry, path.key);
     condition?.(info);
     const next = await successorOf(attempt);
@@ -122,18 +127,21 @@ export class Deleter {
   /** The marker of a removal through a mount is not stored, so its deletion only restores the version below it. */
   private async removeImplied(attempt: Attempt, id: string): Promise<Deleted | undefined> {
     const { walk, change, chain, path, user, location } = attempt;
-    const newest = id === impliedMarkerId(path.key) ? await chain.newest(location) : undefined;
-    if (!newest || newest.info.version.isMarker) return undefined;
+    const newest = mayBeImplied(id) ? await chain.newest(location) : undefined;
+    if (newest?.impliedId !== id || newest.info.version.isMarker) return undefined;
     const marker = markerAbove(newest);
+    // Like a stored marker, it goes only with the versions below it if they may not return.
+    if (attempt.ownsHistory && !canRemove(user, marker)) return marker.version;
     requireRemoval(attempt, marker);
     await this.publisher.restore(walk, change, { path, user }, chain, newest);
     return marker.version;
   }
 }
 
-function requireRemoval({ user, condition }: Attempt, info: KeyInfo): void {
-  if (!canRemove(user, info)) {
-    throw new DfsError('EACCES', 'access', info.key, `its directories, now or when the version was replaced, deny this to uid ${user.uid}`);
+function requireRemoval({ user, condition, ownsHistory }: Attempt, info: KeyInfo): void {
+  if (!ownsHistory && !canRemove(user, info)) {
+    const detail = `a directory of the version denies this to uid ${user.uid}, or was moved or removed: the bucket's owner can delete it`;
+    throw new DfsError('EACCES', 'access', info.key, detail);
   }
   condition?.(info);
 }

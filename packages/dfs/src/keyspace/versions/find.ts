@@ -9,7 +9,7 @@ import type { KeyPath } from '../key.js';
 import { findKey, type Walk } from '../paths.js';
 import { currentInfo } from '../sizes.js';
 import { Chain, markerAbove } from './chain.js';
-import { NULL_VERSION, impliedMarkerId } from './version_id.js';
+import { NULL_VERSION, mayBeImplied } from './version_id.js';
 
 export interface VersionQuery {
   readonly path: KeyPath;
@@ -35,7 +35,8 @@ export async function findVersion(fs: FileSystem, walk: Walk, query: VersionQuer
   const kept = versionId === undefined ? undefined : await chain?.find(location, versionId);
   if (kept) {
     if (!canReach(user, kept.info)) {
-      throw new DfsError('EACCES', 'access', path.key, `when the version was replaced, a directory denied this to uid ${user.uid}`);
+      const detail = `a directory of the version denied this to uid ${user.uid}, or was moved or removed: ask the bucket's owner`;
+      throw new DfsError('EACCES', 'access', path.key, detail);
     }
     await readAhead?.(kept.entry);
     return kept;
@@ -47,7 +48,7 @@ export async function findVersion(fs: FileSystem, walk: Walk, query: VersionQuer
 }
 
 async function findMarker(chain: Chain, location: Location, { user, versionId }: VersionQuery): Promise<FoundVersion | undefined> {
-  const newest = versionId === undefined || versionId === impliedMarkerId(location.key) ? await chain.newest(location) : undefined;
+  const newest = versionId === undefined || mayBeImplied(versionId) ? await chain.newest(location) : undefined;
   if (!newest || !canReach(user, newest.info)) return undefined;
   const info = markerAbove(newest);
   return versionId === undefined || versionId === info.version.id ? { entry: newest.entry, info } : undefined;

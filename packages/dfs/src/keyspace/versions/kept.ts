@@ -4,13 +4,16 @@ import type { DaosObject, Tx } from '@daos/client';
 import type { FileSystem } from '../../file_system.js';
 import { Fields } from '../../namespace/lookup.js';
 import { pagesOf } from '../../namespace/walk.js';
+import { timeOfEpoch } from '../../stat.js';
 import { NO_CONTENT, type KeyInfo, type Location } from '../annotation.js';
 import { FILE_FIELDS, fetchEntries, type Entry } from '../entries.js';
 import { permissionsOf, type Barrier } from '../exposure.js';
 import { infosIn } from '../sizes.js';
+import { guardsOf, type Guarded } from './custody.js';
 import { nameOfKey, type Slot } from './slot_list.js';
 import { laterFormat } from './status.js';
-import { idOf, modifiedId } from './version_id.js';
+import { msOf, sinceMsAt } from './times.js';
+import { idOf, impliedMarkerId, modifiedId } from './version_id.js';
 
 const VERSION = 1;
 export const KEPT_XATTR = 'daos.version';
@@ -21,6 +24,8 @@ const ENTRIES_PER_FETCH = 256;
 export interface KeptRecord {
   readonly position: bigint;
   readonly isMarker: boolean;
+  /** When it became the latest version. Not in the records of 0.7.0. */
+  readonly sinceMs?: number | undefined;
   /** When it entered the history. */
   readonly retiredMs: number;
   /** The directories of the key at that time, from the root down. */
@@ -31,9 +36,18 @@ export interface Kept {
   readonly slot: Slot;
   readonly entry: Entry;
   readonly info: VersionInfo;
+  /** The ID of the marker that stands for a removal through a mount after this version. */
+  readonly impliedId: string;
 }
 
 export type VersionInfo = KeyInfo & { readonly version: NonNullable<KeyInfo['version']> };
+
+/** Where a key's versions are read. */
+export type GuardedLocation = Location & Guarded;
+
+export function retiredMsOf(tx: Tx): number {
+  return msOf(timeOfEpoch(tx.epoch));
+}
 
 export function keptName(key: string, address: string): Buffer {
   return Buffer.from(`${nameOfKey(key)}.${address}`);
@@ -43,7 +57,7 @@ export function keptName(key: string, address: string): Buffer {
 export async function readKept(
   fs: FileSystem,
   table: DaosObject,
-  wanted: readonly { readonly location: Location; readonly address: string }[],
+  wanted: readonly { readonly location: GuardedLocation; readonly address: string }[],
   tx: Tx,
 ): Promise<(Kept | undefined)[]> {
   const names = wanted.map(({ location, address }) => keptName(location.key, address));
@@ -57,10 +71,13 @@ export async function readKept(
   return found.map((one, i) => {
     const info = infos[i];
     if (!one || !info) return undefined;
-    const { position, isMarker, retiredMs, above } = one.record;
+    const { position, isMarker, sinceMs, retiredMs, above } = one.record;
     const id = info.stamp ? idOf(info.stamp) : modifiedId(one.address, info);
-    const version = { id, isMarker, retiredMs, formerAbove: above.map(permissionsOf) };
-    return { slot: { position, address: one.address }, entry: one.entry, info: { ...info, version } };
+    const guards = guardsOf(one.location, above.map(permissionsOf), retiredMs);
+    const version = { id, isMarker, sinceMs: sinceMs ?? sinceMsAt(info, position), retiredMs, formerAbove: guards.formerAbove };
+    // The implied markers of 0.7.0 were never stored, so one ID served for all of a key.
+    const impliedId = impliedMarkerId(info.key, sinceMs === undefined ? undefined : position);
+    return { slot: { position, address: one.address }, entry: one.entry, info: { ...info, above: guards.above, version }, impliedId };
   });
 }
 
@@ -71,6 +88,6 @@ export function encodeKept(record: KeptRecord): Buffer {
 export function decodeKept(bytes: Buffer | undefined): KeptRecord {
   const stored = JSON.parse(bytes?.toString() ?? '{}') as Omit<KeptRecord, 'position'> & { version?: unknown; position: string };
   if (stored.version !== VERSION) throw laterFormat('record of a version');
-  const { position, isMarker, retiredMs, above } = stored;
-  return { position: BigInt(`0x${position}`), isMarker, retiredMs, above };
+  const { position, isMarker, sinceMs, retiredMs, above } = stored;
+  return { position: BigInt(`0x${position}`), isMarker, sinceMs, retiredMs, above };
 }

@@ -1,32 +1,69 @@
 // The keys that have a history, in a hidden tree that lists them in order. Its directories are named with their slash, so names sort as keys
 // do, and `a` can stand beside `a/b`. A key is a dkey without an inode.
 import type { DaosObject } from '@daos/client';
+import type { ObjectId } from '@daos/common';
 
+import { entryChange } from '../../entry.js';
 import type { FileSystem } from '../../file_system.js';
 import type { Change } from '../../namespace/change.js';
 import { Fields, intact, lookUp } from '../../namespace/lookup.js';
 import { firstName } from '../../namespace/walk.js';
 import { queued } from '../blocks.js';
+import { Xattr, type Entry } from '../entries.js';
 import type { ByteString, KeyPath } from '../key.js';
 import { lowerBound, type NameIndex } from '../name_index.js';
 import type { Paths, Reached, Walk } from '../paths.js';
-import { addHiddenDirectory, historyTop } from './status.js';
+import { decodeCustody, encodeCustody, passCustody, type Custody } from './custody.js';
+import { retiredMsOf } from './kept.js';
+import { addHiddenDirectory, historyTop, versioningOf } from './status.js';
 
 /** The name of a key that ends in a slash, within its directory. It sorts first. */
 const SELF = '\0';
 const LEAF = [{ akey: 'key', type: 'single', value: Uint8Array.of(1) }] as const;
 const DIRECTORIES_AHEAD = 16;
 
-export async function addKey(walk: Walk, change: Change, path: KeyPath): Promise<void> {
-  const { directory, missing } = await reach(walk, directoriesOf(path));
+/** For a key whose history gains a version while it has the directories `above`. `isNew`: that is its first. */
+export async function enterKey(walk: Walk, change: Change, path: KeyPath, above: readonly Entry[], isNew: boolean): Promise<void> {
+  const { directory, above: found, missing } = await reach(walk, directoriesOf(path));
+  const markAt = (depth: number, own: Entry | undefined): Buffer | undefined =>
+    depth > path.parents.length ? undefined : changedMark(change, own, above[depth], above[depth]?.inode.oid);
+  for (const [depth, own] of found.entries()) if (depth > 0) await setMark(change, own, markAt(depth, own));
   let [object, inode] = [directory.object, directory.entry.inode];
-  for (const name of missing) {
+  for (const [i, name] of missing.entries()) {
     walk.adds(object, name);
-    inode = await addHiddenDirectory(change, object, bytesOf(name), inode);
+    inode = await addHiddenDirectory(change, object, bytesOf(name), inode, { mark: markAt(found.length + i, undefined) });
     object = change.fs.openDirectoryObject(inode.oid);
   }
+  if (!isNew) return;
   walk.adds(object, leafOf(path));
   await object.update(change.tx, bytesOf(leafOf(path)), LEAF);
+}
+
+/** Call it when a keyspace removes the directory `from`, or creates `to`, at a path. */
+export async function replaceCustodian(
+  walk: Walk,
+  change: Change,
+  names: readonly ByteString[],
+  { from, to }: { readonly from?: Entry; readonly to?: ObjectId },
+): Promise<void> {
+  if (!(await versioningOf(walk))) return;
+  const { directory, missing } = await reach(walk, names.map(withSlash));
+  if (missing.length === 0) await setMark(change, directory.entry, changedMark(change, directory.entry, from, to));
+}
+
+/** Of the paths of a key's directories, below the root. */
+export async function custodiesOf(walk: Walk, parents: readonly ByteString[]): Promise<(Custody | undefined)[]> {
+  return parents.length === 0 ? [] : (await reach(walk, parents.map(withSlash))).above.slice(1).map(({ mark }) => decodeCustody(mark));
+}
+
+/** Undefined if it stays as it is. */
+function changedMark({ tx }: Change, own: Entry | undefined, from: Entry | undefined, to: ObjectId | undefined): Buffer | undefined {
+  const mark = encodeCustody(passCustody(decodeCustody(own?.mark), from, to, retiredMsOf(tx)));
+  return own?.mark?.equals(mark) ? undefined : mark;
+}
+
+async function setMark({ tx }: Change, { holder, dkey }: Entry, mark: Buffer | undefined): Promise<void> {
+  if (mark) await entryChange(tx, holder, dkey, {}, [[Xattr.mark, mark]]);
 }
 
 /** Call `pruneKeyTree` after the commit. */
@@ -120,7 +157,11 @@ async function reach(walk: Walk, names: readonly ByteString[]): Promise<Reached>
 }
 
 function directoriesOf({ parents, name, isDirectory }: KeyPath): ByteString[] {
-  return (isDirectory ? [...parents, name] : parents).map((parent) => `${parent}/`);
+  return (isDirectory ? [...parents, name] : parents).map(withSlash);
+}
+
+function withSlash(name: ByteString): ByteString {
+  return `${name}/`;
 }
 
 function leafOf({ name, isDirectory }: KeyPath): ByteString {

@@ -4,15 +4,16 @@ import { forEachLimit } from '@daos/gurt';
 import { unless } from '../../error.js';
 import type { FileSystem } from '../../file_system.js';
 import { ROOT_USER } from '../../rules/access.js';
-import type { Location } from '../annotation.js';
 import { fetchEntries, isKeyOf, type Entry } from '../entries.js';
 import { parseKey, type KeyPath } from '../key.js';
 import { findKey, type Paths, type Walk } from '../paths.js';
 import { currentInfo, infosIn } from '../sizes.js';
-import { Chain, identified, markerAbove } from './chain.js';
-import { readKept, type Kept, type VersionInfo } from './kept.js';
+import { Chain, identified, markerAbove, type Identified } from './chain.js';
+import { readKept, type GuardedLocation, type Kept, type VersionInfo } from './kept.js';
+import { custodiesOf } from './key_tree.js';
 import { SlotList, type Slot } from './slot_list.js';
 import { historyTop, versioningOf } from './status.js';
+import { nsOf } from './times.js';
 import { NULL_VERSION, cursorAt, timeOf } from './version_id.js';
 
 const DIRECTORIES_IN_FLIGHT = 16;
@@ -38,6 +39,15 @@ export interface KeyVersions {
   readonly below: bigint | undefined;
 }
 
+/** The slots of a key that are read. */
+interface Chosen {
+  readonly list: SlotList;
+  readonly below: bigint | undefined;
+  readonly slots: Slot[];
+  /** None is older. */
+  readonly isWhole: boolean;
+}
+
 /** In one transaction. It ends with the key at which about `count` versions are reached. */
 export async function readVersions(fs: FileSystem, paths: Paths, cursors: readonly KeyCursor[], count: number): Promise<KeyVersions[]> {
   const parsed = await unless(
@@ -52,7 +62,7 @@ export async function readVersions(fs: FileSystem, paths: Paths, cursors: readon
     const table = (await historyTop(walk, 'table')).object;
     const keys = cursors.map(({ key }) => key);
     const lists = await SlotList.read(table, keys, walk.tx);
-    const chosen: { list: SlotList; below: bigint | undefined; slots: Slot[]; isWhole: boolean }[] = [];
+    const chosen: Chosen[] = [];
     for (let left = count; left > 0 && chosen.length < cursors.length;) {
       const [list, { below }] = [lists[chosen.length] as SlotList, cursors[chosen.length] as KeyCursor];
       const slots = await list.below(below, left);
@@ -65,9 +75,9 @@ export async function readVersions(fs: FileSystem, paths: Paths, cursors: readon
     const [kept, infos] = await Promise.all([readKept(fs, table, wanted, walk.tx), infosIn(fs, files, walk.tx)]);
     return chosen.map(({ list, below, slots, isWhole }, i) => {
       const info = infos[i];
-      const current = info && identified(info, versioning, list.nullAddress !== undefined);
+      const current = info && identified(info, versioning, list);
       const own = kept.splice(0, slots.length).filter((one) => one !== undefined);
-      const versions = versionsOf(list, current && { info: current, position: list.positionFor(current.stamp.address) }, own, below);
+      const versions = versionsOf(list, current && { info: current, position: positionIn(list, current) }, own, { below, isWhole });
       return { versions, below: isWhole ? undefined : slots.at(-1)?.position };
     });
   });
@@ -80,9 +90,9 @@ export function positionOf(fs: FileSystem, paths: Paths, key: string, id: string
     const [chain, { entry, location }] = await Promise.all([Chain.of(fs, walk, path), findKey(walk, path, ROOT_USER)]);
     if (!chain) return undefined;
     const [kept, info, slots] = await Promise.all([chain.find(location, id), currentInfo(fs, location, entry, walk.tx), chain.slots()]);
-    const current = info && (await chain.identify(info));
+    const current = info && identified(info, chain.versioning, slots);
     if (kept) return kept.slot.position;
-    if (current?.version.id === id) return slots.positionFor(current.stamp.address);
+    if (current?.version.id === id) return positionIn(slots, current);
     if (id === NULL_VERSION) return undefined;
     // Such an ID was above all that are in the history.
     return timeOf(id) === 0n ? slots.positionFor(id) : timeOf(id);
@@ -90,12 +100,21 @@ export function positionOf(fs: FileSystem, paths: Paths, key: string, id: string
   return unless(['EINVAL', 'ENAMETOOLONG'], paths.read(read));
 }
 
+function positionIn(list: SlotList, { stamp, version }: Identified): bigint {
+  return list.positionFor(stamp.address, nsOf(version.sinceMs));
+}
+
 interface Positioned {
   readonly info: VersionInfo;
   readonly position: bigint;
 }
 
-function versionsOf(list: SlotList, current: Positioned | undefined, kept: readonly Kept[], below: bigint | undefined): ListedVersion[] {
+function versionsOf(
+  list: SlotList,
+  current: Positioned | undefined,
+  kept: readonly Kept[],
+  { below, isWhole }: Pick<Chosen, 'below' | 'isWhole'>,
+): ListedVersion[] {
   const [first] = kept;
   const newest = first?.slot.position === list.newest?.position ? first : undefined;
   const older = kept.map(({ info, slot }) => ({ info, position: slot.position }));
@@ -103,15 +122,17 @@ function versionsOf(list: SlotList, current: Positioned | undefined, kept: reado
   const top = current ?? implied;
   const latest = top ?? (newest && older[0]);
   const isOnly = current ? !list.newest : !implied && list.hasOne;
-  return (top && (below === undefined || top.position < below) ? [top, ...older] : older).map((one) => {
+  return (top && (below === undefined || top.position < below) ? [top, ...older] : older).map((one, i, all) => {
     const { id } = one.info.version;
-    const cursor = isOnly || (id !== NULL_VERSION && timeOf(id) === one.position) ? id : cursorAt(one.position);
+    // The time of the ID stands for the position if no other version lies between them.
+    const nextPosition = all[i + 1]?.position ?? (isWhole ? 0n : one.position - 1n);
+    const cursor = isOnly || (id !== NULL_VERSION && timeOf(id) > nextPosition) ? id : cursorAt(one.position);
     return { info: one.info, isLatest: one === latest, isOnly, cursor };
   });
 }
 
 interface Place {
-  readonly location: Location;
+  readonly location: GuardedLocation;
   readonly entry: Entry | undefined;
 }
 
@@ -123,11 +144,12 @@ async function locate(fs: FileSystem, walk: Walk, paths: readonly KeyPath[]): Pr
   }
   const places: Place[] = [];
   await forEachLimit(siblings.values(), DIRECTORIES_IN_FLIGHT, async (group) => {
-    const { directory, above, missing } = await walk.to(group[0]?.path.parents ?? [], ROOT_USER, '');
+    const parents = group[0]?.path.parents ?? [];
+    const [{ directory, above, missing }, custodies] = await Promise.all([walk.to(parents, ROOT_USER, ''), custodiesOf(walk, parents)]);
     const names = missing.length > 0 ? [] : group.map(({ path }) => Buffer.from(path.name, 'latin1'));
     const entries = await fetchEntries(fs, directory.object, names, walk.tx);
     for (const [j, { i, path }] of group.entries()) {
-      places[i] = { location: { key: path.key, above }, entry: isKeyOf(path, entries[j]) ? entries[j] : undefined };
+      places[i] = { location: { key: path.key, above, custodies }, entry: isKeyOf(path, entries[j]) ? entries[j] : undefined };
     }
   });
   return places;

@@ -1,10 +1,11 @@
 import { forEachLimit } from '@daos/gurt';
 
+import { unless } from '../../error.js';
 import type { FileSystem } from '../../file_system.js';
 import { Access, permits, type Permissions, type User } from '../../rules/access.js';
 import type { KeyInfo } from '../annotation.js';
 import { fromByteString, toByteString, type ByteString } from '../key.js';
-import { END, ListingPage, commonPrefixOf, type ListRequest } from '../listing.js';
+import { END, ListingPage, commonPrefixOf, type ListRequest, type ListResult } from '../listing.js';
 import type { NameIndex } from '../name_index.js';
 import type { Paths } from '../paths.js';
 import { identified } from './chain.js';
@@ -19,6 +20,8 @@ const PROBES_IN_FLIGHT = 32;
 export interface VersionListRequest extends ListRequest {
   /** The listing continues within the key `after`, below this version, which need not exist. */
   readonly afterVersion?: string | undefined;
+  /** The user sees all of the history, whatever its permissions are. They still apply to current files. */
+  readonly ownsHistory?: boolean | undefined;
 }
 
 export interface VersionListResult {
@@ -112,7 +115,7 @@ export class VersionPage {
     for (const [i, candidate] of batch.entries()) {
       const { name, isPrefix, isCurrent, hasHistory, info } = candidate;
       if (isPrefix && (isCurrent || shown.has(candidate))) found.push(name);
-      if (info && !hasHistory) found.push(sole(identified(info, versioning, false)));
+      if (info && !hasHistory) found.push(sole(identified(info, versioning)));
       if (isPrefix || !hasHistory) continue;
       const own = read.shift();
       if (!own) return batch.slice(i);
@@ -134,7 +137,8 @@ export class VersionPage {
   private async *currentCandidates(): AsyncGenerator<Candidate> {
     const { fs, index, paths, user, request } = this;
     for (let after: string | undefined = request.after; after !== undefined;) {
-      const { keys, prefixes, next } = await new ListingPage(fs, index, user, { ...request, after, limit: request.limit + 1 }).read(paths);
+      const reading: Promise<ListResult> = new ListingPage(fs, index, user, { ...request, after, limit: request.limit + 1 }).read(paths);
+      const { keys = [], prefixes = [], next } = (await unless(request.ownsHistory ? ['EACCES'] : [], reading)) ?? {};
       yield* [
         ...keys.map((info) => ({ name: toByteString(info.key), isPrefix: false, isCurrent: true, hasHistory: false, info })),
         ...prefixes.map((prefix) => ({ name: toByteString(prefix), isPrefix: true, isCurrent: true, hasHistory: false })),
@@ -168,6 +172,7 @@ export class VersionPage {
 
   /** As a listing of the namespace would show it, both now and when it was replaced. Only its first `depth` directories count. */
   private isVisible({ above, version }: KeyInfo, depth = Infinity): boolean {
+    if (this.request.ownsHistory && version?.retiredMs !== undefined) return true;
     const start = depthOf(this.prefix);
     const admits = (user: User, directories: readonly Permissions[]): boolean =>
       directories.every((one, i) => i >= depth || permits(user, one, i < start ? Access.SEARCH : Access.READ | Access.SEARCH));

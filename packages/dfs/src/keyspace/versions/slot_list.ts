@@ -71,6 +71,11 @@ export class SlotList {
     return keys.map((key, i) => new SlotList(table, key, tx, Buffer.from(heads[i]?.[0]?.size ? heads[i][0].data : [])));
   }
 
+  /** Outside of any transaction, so the table takes no part in a commit. */
+  static async exists(table: DaosObject, key: string): Promise<boolean> {
+    return Boolean((await table.fetch(undefined, nameOfKey(key), [singleIod(HEAD)]))[0]?.size);
+  }
+
   get newest(): Slot | undefined {
     return this.head.at(-1);
   }
@@ -79,10 +84,9 @@ export class SlotList {
     return this.head.length === 1 && this.index?.length === 0;
   }
 
-  /** Where a version with this address goes: at its time, unless the history has a later one. */
-  positionFor(address: string): bigint {
-    const [time, next] = [timeOf(address), (this.newest?.position ?? 0n) + 1n];
-    return time > next ? time : next;
+  /** Where a version goes: at the latest of its address's time, of `sinceNs`, and of the history. */
+  positionFor(address: string, sinceNs = 0n): bigint {
+    return [timeOf(address), sinceNs].reduce((a, b) => (a > b ? a : b), (this.newest?.position ?? 0n) + 1n);
   }
 
   /** Up to `count` slots, newest first. Without a bound, from the newest. */
@@ -99,8 +103,8 @@ export class SlotList {
   }
 
   /** EMLINK when the history is full. */
-  async push({ address, isNull }: Stamp): Promise<Slot> {
-    const slot = { position: this.positionFor(address), address };
+  async push({ address, isNull }: Stamp, sinceNs = 0n): Promise<Slot> {
+    const slot = { position: this.positionFor(address, sinceNs), address };
     assert(!isNull || this.nullAddress === undefined, 'a key has one null version');
     if (isNull) this.nullAddress = address;
     this.isChanged = true;

@@ -41,7 +41,7 @@ export async function setVersioning(walk: Walk, change: Change, status: Versioni
   if (before) return;
   const { inode } = (await walk.root()).entry;
   for (const name of Object.values(HISTORY_NAMES)) {
-    if (!(await walk.top(name))) await addHiddenDirectory(change, fs.shared, name, inode, name === HISTORY_NAMES.table);
+    if (!(await walk.top(name))) await addHiddenDirectory(change, fs.shared, name, inode, { isWide: name === HISTORY_NAMES.table });
   }
   await fs.shared.update(tx, SUPERBLOCK_DKEY, historySuperblock());
   await entryChange(tx, fs.shared, ROOT_NAME, {}, [[Xattr.mark, FENCE_MARK]]);
@@ -59,12 +59,12 @@ export async function addHiddenDirectory(
   folder: FileSystem['shared'],
   name: Buffer,
   parent: Inode,
-  isWide = false,
+  { isWide = false, mark }: { readonly isWide?: boolean; readonly mark?: Buffer | undefined },
 ): Promise<Inode> {
   const oid = await change.fs.newOid(parent, { isFile: false, isWide });
   const creation = { mode: S_IFDIR | 0o700, umask: 0, uid: 0, gid: 0, keepsGroup: true };
   const { inode } = newEntry({ inode: parent, defaultAcl: undefined }, creation, oid, nowNs(), false);
-  await change.add({ folder, name }, { inode, target: undefined, xattrs: NO_XATTRS });
+  await change.add({ folder, name }, { inode, target: undefined, xattrs: mark ? new Map([[Xattr.mark, mark]]) : NO_XATTRS });
   return inode;
 }
 

@@ -76,9 +76,14 @@ export function modifiedId(address: string, content: ContentVersion): string {
   return address + contentDigest(content);
 }
 
-/** Of the delete marker that stands for a removal through a mount. */
-export function impliedMarkerId(key: string): string {
-  return addressAt(0n, digestOf(`removed ${key}`));
+/** Of the delete marker that stands for a removal through a mount, after the version at a position. */
+export function impliedMarkerId(key: string, after?: bigint): string {
+  return addressAt(0n, digestOf(after === undefined ? `removed ${key}` : `removed after ${after} ${key}`));
+}
+
+/** False for an ID that no implied marker has. */
+export function mayBeImplied(id: string): boolean {
+  return id !== NULL_VERSION && timeOf(id) === 0n;
 }
 
 /** The payload of an annotation with a stamp before it. `isStale`: the payload describes earlier content. */

@@ -1,0 +1,32 @@
+// When a version became the latest of its key. Clients order versions by that time, so it never falls from one version to the next,
+// whatever times a mount has given the files.
+import type { KeyInfo } from '../annotation.js';
+import { timeOf } from './version_id.js';
+
+const NS_PER_MS = 1_000_000n;
+/** The data of a key is written a little before it gets its stamp. */
+const STAMP_LAG_NS = 1000n * NS_PER_MS;
+
+export function msOf(timeNs: bigint): number {
+  return Number(timeNs / NS_PER_MS);
+}
+
+export function nsOf(timeMs: number): bigint {
+  return BigInt(timeMs) * NS_PER_MS;
+}
+
+/** Of a current version. `floor` is the newest position in the history. The mtime counts only while it is the one that the keyspace has set. */
+export function sinceMsOf({ stamp, mtimeNs, ctimeNs }: KeyInfo, isNull: boolean, floor = 0n): number {
+  const isOwn = mtimeNs <= ctimeNs && (isNull || (stamp !== undefined && mtimeNs > timeOf(stamp.address) - STAMP_LAG_NS));
+  return isOwn && mtimeNs > floor ? msOf(mtimeNs) : sinceMsAbove(msOf(ctimeNs), floor);
+}
+
+export function sinceMsAbove(timeMs: number, floor: bigint): number {
+  return Math.max(timeMs, msOf(floor) + 1);
+}
+
+/** Of a version that 0.7.0 has put into the history. An empty file of a mount has no time in its position. */
+export function sinceMsAt({ mtimeNs, ctimeNs }: KeyInfo, position: bigint): number {
+  if (position < STAMP_LAG_NS) return msOf(ctimeNs);
+  return msOf(mtimeNs > position - STAMP_LAG_NS && mtimeNs < position + STAMP_LAG_NS ? mtimeNs : position);
+}
