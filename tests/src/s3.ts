@@ -26,8 +26,12 @@ export interface RawOptions {
 }
 
 /** `daos s3 create-key`. */
-export async function createKey(temp: TempSystem, ...options: string[]): Promise<Credentials> {
-  const { stdout, stderr } = await temp.daos(['s3', 'create-key', 'tank', ...options]);
+export function createKey(temp: TempSystem, ...options: string[]): Promise<Credentials> {
+  return createKeyOf(temp, 'tank', options);
+}
+
+export async function createKeyOf(temp: TempSystem, pool: string, options: readonly string[] = []): Promise<Credentials> {
+  const { stdout, stderr } = await temp.daos(['s3', 'create-key', pool, ...options]);
   const [, id, secret] = /^export AWS_ACCESS_KEY_ID=(\w+)\nexport AWS_SECRET_ACCESS_KEY=(\w+)\n$/.exec(stdout) ?? [];
   if (id === undefined || secret === undefined) throw new Error(`no key was created: ${stderr}`);
   return { id, secret };

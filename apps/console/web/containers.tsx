@@ -6,7 +6,7 @@ import { UsageBar } from './usage';
 import { Failures } from './widgets';
 
 const UNKNOWN = <span className="muted">–</span>;
-const COLUMNS = ['Used', 'Quota', 'Snapshots and old versions', 'Total quota', 'Redundancy factor', 'Failures tolerated'];
+const COLUMNS = ['Used', 'Quota', 'Snapshots and overwritten data', 'Total quota', 'Redundancy factor', 'Failures tolerated'];
 
 interface ContainersProps {
   readonly details: PoolDetails;

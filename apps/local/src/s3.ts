@@ -43,6 +43,7 @@ export interface LocalGatewayOptions {
 
 /** A `daos_s3` for the system's pool, with an access key of the current user. */
 export class LocalGateway implements Restartable {
+  warning: string | undefined;
   private constructor(
     /** For clients on this host. */
     readonly url: string,
@@ -94,11 +95,13 @@ export class LocalGateway implements Restartable {
   }
 
   /** At the address on which it listens: the name in `url` may lead elsewhere. */
-  check(signal: AbortSignal): Promise<void> {
+  async check(signal: AbortSignal): Promise<void> {
     const [, origin, port] = SERVING.exec(this.process.output) ?? [];
     const url = new URL(`${origin}:${port}`);
     if (ALL_ADDRESSES.includes(url.hostname)) url.hostname = LOOPBACK.address;
-    return probeGateway(url.origin, signal);
+    const blocked = await probeGateway(url.origin, signal);
+    const where = blocked === 1 ? 'a bucket' : `${blocked} buckets`;
+    this.warning = blocked === 0 ? undefined : `the lifecycle rules of ${where} cannot remove all that has expired`;
   }
 
   async restart(signal: AbortSignal): Promise<void> {

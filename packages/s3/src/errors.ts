@@ -107,7 +107,8 @@ const CODE_OF_ERRNO: Partial<Record<ErrnoName, S3ErrorCode>> = {
   ESTALE: 'ServiceUnavailable',
 };
 
-const VERSIONS_ADVICE = 'In a bucket with versioning, a deleted object keeps its space until its versions are deleted by their IDs.';
+const VERSIONS_ADVICE =
+  'With versioning, a deletion without a version ID needs space too: list the versions, and delete them by their IDs. Abort unfinished uploads.';
 
 export function toS3Error(error: unknown): S3Error {
   if (error instanceof S3Error) return error;

@@ -16,6 +16,7 @@ import { Grants } from './access/grants.js';
 import { AccessKeys } from './access/keys.js';
 import { Admission, slotsOf } from './admission.js';
 import { Form } from './body/form.js';
+import { LIFECYCLE_HEADER } from './buckets/backlog.js';
 import { Buckets } from './buckets/buckets.js';
 import { Expirer } from './buckets/expirer.js';
 import { DAY_MS } from './buckets/lifecycle.js';
@@ -115,7 +116,7 @@ export class Gateway {
     this.cors = new Cors(buckets, options.corsOrigins ?? []);
     const { allowsAnonymous = false, ignoresPublicAcls = false } = options;
     this.services = { buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls };
-    this.observer = new Observer(options.accessLog);
+    this.observer = new Observer(options.accessLog, expirer.backlogs);
     this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
     this.server = newServer(options, (exchange) => void this.serve(exchange, undefined));
     this.webServer = options.web && newServer(options, (exchange) => void this.serve(exchange, options.web));
@@ -179,7 +180,10 @@ export class Gateway {
     const { request, response } = exchange;
     if (this.isDraining) response.shouldKeepAlive = false;
     const probe = probeOf(request);
-    if (probe !== undefined) return exchange.send(!this.isDraining && (probe === 'live' || (await this.reachesPool.get())) ? 200 : 503);
+    if (probe !== undefined) {
+      const isServing = !this.isDraining && (probe === 'live' || (await this.reachesPool.get()));
+      return exchange.send(isServing ? 200 : 503, { [LIFECYCLE_HEADER]: this.services.expirer.backlogs.size });
+    }
     const closed = new Promise((resolve) => response.once('close', resolve));
     const holdings: Holdings = {};
     const turn = this.turns.next(request.socket);

@@ -31,8 +31,19 @@ export class Observer {
     registers: [this.registry],
   });
   private readonly active = new Gauge({ name: 's3_active_requests', help: 'Requests in progress', registers: [this.registry] });
+  private readonly blocked = new Gauge({
+    name: 's3_lifecycle_blocked',
+    help: 'Expired keys that the last pass of the lifecycle rules has left; 1 for rules that could not be applied at all',
+    labelNames: ['bucket', 'reason'],
+    // Every worker applies the rules.
+    aggregator: 'max',
+    registers: [this.registry],
+  });
 
-  constructor(private readonly accessLog: Writable | undefined) {}
+  constructor(
+    private readonly accessLog: Writable | undefined,
+    private readonly backlogs: ReadonlyMap<string, { readonly counts: Readonly<Record<string, number>> }> = new Map(),
+  ) {}
 
   record(exchange: Exchange, client: string | undefined): void {
     const { operation, error, receivedBytes, sentBytes } = exchange;
@@ -63,14 +74,21 @@ export class Observer {
 
   /** In Prometheus's text format. */
   metrics(activeRequests: number): Promise<string> {
-    this.active.set(activeRequests);
+    this.setGauges(activeRequests);
     return this.registry.metrics();
   }
 
   /** For `sumOfMetrics`. */
   metricValues(activeRequests: number): Promise<MetricValues> {
-    this.active.set(activeRequests);
+    this.setGauges(activeRequests);
     return this.registry.getMetricsAsJSON();
+  }
+
+  private setGauges(activeRequests: number): void {
+    this.active.set(activeRequests);
+    this.blocked.reset();
+    for (const [bucket, { counts }] of this.backlogs)
+      for (const [reason, count] of Object.entries(counts)) if (count > 0) this.blocked.set({ bucket, reason }, count);
   }
 
   private counter(name: string, help: string, labelNames: string[] = []): Counter {

@@ -1,6 +1,7 @@
 import type { Container, ContainerInfo, ContainerUsage } from '@daos/client';
 import { contStatusUnpack, hlcToUnixNs, isDaosError, type Epoch } from '@daos/common';
 import { formatBinaryBytes, formatEntity, type EntityAttribute } from '@daos/control';
+import type { HistoryUsage } from '@daos/dfs/internal';
 
 /** Names of a query's rows are padded to this width. */
 const NAME_WIDTH = 28;
@@ -20,6 +21,7 @@ export interface ShownContainer {
   readonly health: string;
   readonly posix: PosixInfo | undefined;
   readonly usage?: ContainerUsage | undefined;
+  readonly history?: HistoryUsage | undefined;
 }
 
 /** Everything that `container query` shows. */
@@ -40,6 +42,13 @@ export async function readUsage(container: Container, signal: AbortSignal): Prom
   });
 }
 
+/** The old versions that S3 keeps in a POSIX container, as far as they can be counted in the time of `readUsage`. */
+export async function readHistory(container: Container): Promise<HistoryUsage | undefined> {
+  const [{ dfsMount }, { historyUsage }] = await Promise.all([import('@daos/dfs'), import('@daos/dfs/internal')]);
+  await using mount = await dfsMount(container, { mode: 'ro' });
+  return await historyUsage(mount, AbortSignal.timeout(USAGE_TIMEOUT_MS));
+}
+
 async function readPosix(container: Container): Promise<PosixInfo> {
   const { dfsMount } = await import('@daos/dfs');
   const mount = await dfsMount(container, { mode: 'ro' });
@@ -52,7 +61,7 @@ async function readPosix(container: Container): Promise<PosixInfo> {
 }
 
 /** Text of a container query. */
-export function formatContainer({ info, poolUuid, posix, usage }: ShownContainer): string {
+export function formatContainer({ info, poolUuid, posix, usage, history }: ShownContainer): string {
   const rows: EntityAttribute[] = [['Container UUID', info.uuid]];
   if (info.label !== undefined) rows.push(['Container Label', info.label]);
   rows.push(
@@ -83,11 +92,16 @@ export function formatContainer({ info, poolUuid, posix, usage }: ShownContainer
       ['Total Quota', usage.totalQuotaBytes === 0 ? 'none' : formatBinaryBytes(usage.totalQuotaBytes)],
     );
   }
+  if (history) {
+    const { bytes, versions, markers, isComplete } = history;
+    const counts = `versions: ${versions}, delete markers: ${markers}`;
+    rows.push(['Old S3 Versions', `${isComplete ? '' : 'at least '}${formatBinaryBytes(bytes)} of Used (${counts})`]);
+  }
   return formatEntity('', rows, NAME_WIDTH);
 }
 
 /** JSON of a container, keys in DAOS's order. */
-export function containerJson({ info, poolUuid, health, posix, usage }: ShownContainer): Record<string, unknown> {
+export function containerJson({ info, poolUuid, health, posix, usage, history }: ShownContainer): Record<string, unknown> {
   return {
     pool_uuid: poolUuid,
     container_uuid: info.uuid,
@@ -114,6 +128,9 @@ export function containerJson({ info, poolUuid, health, posix, usage }: ShownCon
       quota_bytes: usage.quotaBytes,
       retained_bytes: usage.retainedBytes,
       total_quota_bytes: usage.totalQuotaBytes,
+    }),
+    ...(history && {
+      s3_history: { bytes: history.bytes, versions: history.versions, delete_markers: history.markers, is_complete: history.isComplete },
     }),
   };
 }

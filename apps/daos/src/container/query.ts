@@ -3,7 +3,7 @@ import { ContextError } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { containerTarget, withContainer } from '../session.js';
-import { containerJson, formatContainer, readContainer, readUsage } from './container_info.js';
+import { containerJson, formatContainer, readContainer, readHistory, readUsage } from './container_info.js';
 
 /** `daos container query`. */
 export async function run(context: VerbContext): Promise<VerbResult> {
@@ -12,7 +12,8 @@ export async function run(context: VerbContext): Promise<VerbResult> {
     const found = await readContainer(container, pool.uuid, context.signal).catch((error: unknown) => {
       throw new ContextError(`failed to query container ${target.name}`, new ContextError('failed to query container', error));
     });
-    const shown = { ...found, usage: await readUsage(container, context.signal) };
+    const usage = await readUsage(container, context.signal);
+    const shown = { ...found, usage, history: usage && found.posix && (await readHistory(container)) };
     context.io.print(formatContainer(shown));
     return { json: containerJson(shown) };
   };

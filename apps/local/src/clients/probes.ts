@@ -7,6 +7,7 @@ import { setTimeout } from 'node:timers/promises';
 import { daosInit } from '@daos/client';
 import { ControlClient, loadControlConfig, smdQuery } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
+import { LIFECYCLE_HEADER } from '@daos/s3/internal';
 
 import type { SystemFolder } from '../folder.js';
 import { POOL_LABEL } from '../storage/defaults.js';
@@ -40,11 +41,15 @@ export async function probeServer(folder: SystemFolder, index: number, signal: A
   if (failure) throw new Error(failure.text);
 }
 
-/** The certificate is not verified: it may be for a public name or from a private authority, and the request has no secret. */
-export async function probeGateway(origin: string, signal: AbortSignal): Promise<void> {
+/**
+ * Returns in how many buckets lifecycle rules are blocked. The certificate is not verified: it may be for a public name or from a private
+ * authority, and the request has no secret.
+ */
+export async function probeGateway(origin: string, signal: AbortSignal): Promise<number> {
   const get = origin.startsWith('https:') ? httpsGet : httpGet;
   const request = get(`${origin}/minio/health/ready`, { signal, agent: false, rejectUnauthorized: false }).on('error', () => undefined);
   const [response] = (await once(request, 'response')) as [IncomingMessage];
   response.destroy();
   if (response.statusCode !== 200) throw new Error(`it cannot reach pool ${POOL_LABEL} (HTTP status ${response.statusCode})`);
+  return Number(response.headers[LIFECYCLE_HEADER] ?? 0);
 }

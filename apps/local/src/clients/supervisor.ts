@@ -15,6 +15,8 @@ export interface Restartable {
   readonly mayExit?: boolean;
   /** It may hold acknowledged writes, so a hung one gets a chance to store them before it is killed. */
   readonly buffersWrites?: boolean;
+  /** What the last `check` has found wrong although it serves. Its log has the details. */
+  readonly warning?: string | undefined;
   /** Uses it as a client does, and rejects with the reason if it does not serve. */
   check?(signal: AbortSignal): Promise<void>;
   /** Resolves when the new process serves. If it rejects, none is running. */

@@ -34,6 +34,8 @@ export async function hostReport(folder: SystemFolder, gateway: LocalGateway | '
   // Without the pool, the gateway is not the cause.
   if (pool && failure !== undefined) {
     problems.push({ text: `the S3 gateway does not serve: ${failure}`, command: `tail ${shellWord(join(folder.logDir, 'daos_s3.out'))}` });
+  } else if (typeof gateway === 'object' && gateway.warning !== undefined) {
+    problems.push({ text: gateway.warning, command: `grep 'lifecycle rules' ${shellWord(join(folder.logDir, 'daos_s3.out'))}` });
   }
   return {
     disks: disks.map(({ path, state, free_bytes: free, total_bytes: total }) => ({

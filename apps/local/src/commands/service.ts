@@ -21,7 +21,12 @@ export interface ServiceStatus {
   /** Why other hosts cannot connect. */
   readonly network_problem?: string | undefined;
   /** The pid is null for one that is down. `check` adds why one that runs does not serve. */
-  readonly processes: readonly { readonly name: string; readonly pid: number | null; readonly problem?: string | undefined }[];
+  readonly processes: readonly {
+    readonly name: string;
+    readonly pid: number | null;
+    readonly problem?: string | undefined;
+    readonly warning?: string | undefined;
+  }[];
   /** For `check`. A command that touched a hung disk itself could not exit. */
   readonly storage?: StorageStatus | undefined;
 }
@@ -62,8 +67,14 @@ export class Service {
     // A start that has ended meanwhile was not tested.
     const state = wasRunning ? this.state : before;
     const all = [...(this.system?.processes() ?? []), ...this.parts.map((part) => part.process)];
+    const warningOf = (name: string): string | undefined => this.parts.find((part) => part.process.name === name)?.warning;
     const processes = [
-      ...all.map(({ name, pid, isRunning }) => ({ name, pid: isRunning ? pid : null, problem: problems?.get(name) })),
+      ...all.map(({ name, pid, isRunning }) => ({
+        name,
+        pid: isRunning ? pid : null,
+        problem: problems?.get(name),
+        warning: warningOf(name),
+      })),
       ...this.omitted.map((name) => ({ name, pid: null })),
     ];
     const { address: network, problem: network_problem } = this.system?.relay ?? {};

@@ -112,6 +112,7 @@ function rowsOf(folder: SystemFolder, status: Status): Row[] {
     ...Object.entries({ ...addresses, ...(network_problem !== undefined && { network: `down: ${network_problem}` }) }),
     ...processes.map((each): Row => [each.name, describeProcess(each)]),
     ...problems.map(({ text }): Row => ['problem', text]),
+    ...processes.flatMap(({ name, warning }) => optional('warning', warning && `${warning}; see ${folder.logDir}/${name}.out`)),
     ...optional('next', next),
   ];
 }

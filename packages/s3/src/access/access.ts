@@ -4,11 +4,12 @@ import { Permission } from '@daos/common';
 import { canRead, type KeyInfo } from '@daos/dfs/keyspace';
 
 import { meetsNeed, unmetNeed, type Bucket } from '../buckets/bucket.js';
+import type { LifecycleRule } from '../buckets/lifecycle.js';
 import type { Settings } from '../buckets/settings.js';
 import { S3Error, toS3Error } from '../errors.js';
 import type { ObjectRecord } from '../object_record.js';
 import type { Call } from '../operations/call.js';
-import { NEED_OF, isOnObject, plainAction, type Action } from './actions.js';
+import { ACTIONS, isOnObject, plainAction, type Action } from './actions.js';
 import { factsOf, type UploadFacts } from './facts.js';
 import { SUPERUSER, type Identity } from './identity.js';
 import { isLimited, limitsAllow } from './key_limits.js';
@@ -23,14 +24,6 @@ export type Audience = 'public-read' | 'authenticated-read';
 
 /** No policy can keep the container's owner from repairing it. */
 const POLICY_ACTIONS: readonly Action[] = ['GetBucketPolicy', 'PutBucketPolicy', 'DeleteBucketPolicy'];
-/** Each would let a limited key lift a restriction, or act beyond its limits and its lifetime. */
-const ADMINISTRATION: readonly Action[] = [
-  'PutBucketPolicy',
-  'DeleteBucketPolicy',
-  'PutBucketPublicAccessBlock',
-  'PutBucketAcl',
-  'PutLifecycleConfiguration',
-];
 const LIST_ACTIONS: readonly Action[] = ['ListBucket', 'ListBucketVersions', 'ListBucketMultipartUploads'];
 
 export interface Acls {
@@ -118,6 +111,16 @@ export class Access {
     throw this.denial([action], '');
   }
 
+  /** For a setting of which only some values can destroy data. */
+  requireUnlimited(what: string): void {
+    if (isLimited(this.call.caller.limits)) throw new S3Error('AccessDenied', `${what} needs an access key without limits.`);
+  }
+
+  /** The bucket's owner can list and purge all of its history. That is not delegated. */
+  ownsHistory(actor: Identity): boolean {
+    return actor === this.call.caller.identity && this.acls.container.isOwner(actor);
+  }
+
   /** Whether the object's ACL lets the caller read it: it is meant for them, and whoever has set it can still read the object. */
   async isPublished(info: KeyInfo, { audience, grant }: ObjectRecord): Promise<boolean> {
     if (!audience || !grant || !this.isIn(audience)) return false;
@@ -137,7 +140,7 @@ export class Access {
     const reason = actions.map((action) => this.refusal(action, key)).find((text) => text !== undefined);
     if (reason !== undefined || !identity)
       return new S3Error('AccessDenied', reason ?? 'The request is not signed, and this is not public.');
-    return unmetNeed(container, identity, NEED_OF[actions.find((action) => !this.aclsAllow(identity, action)) ?? 'GetObject']);
+    return unmetNeed(container, identity, ACTIONS[actions.find((action) => !this.aclsAllow(identity, action)) ?? 'GetObject'].need);
   }
 
   /** What refuses an action whoever the actor is. */
@@ -145,31 +148,43 @@ export class Access {
     const { exchange, caller } = this.call;
     const { identity, limits } = caller;
     const { label } = this.acls.container;
-    const isWrite = NEED_OF[action] !== 'read';
+    const isWrite = ACTIONS[action].need !== 'read';
     if (isWrite && !identity) return 'Anonymous requests can only read, whatever the policy allows: use a presigned URL or form.';
     const isListing = LIST_ACTIONS.includes(action) && exchange.method !== 'HEAD';
     const prefix = isOnObject(action) ? key : isListing ? (exchange.query.get('prefix') ?? '') : isWrite ? '' : undefined;
     if (!limitsAllow(limits, { bucket: label, prefix, isWrite })) return `The limits of the access key do not allow s3:${action} here.`;
-    if (isLimited(limits) && this.isAdministration(action)) return `s3:${action} needs an access key without limits.`;
+    if (isLimited(limits) && this.outlivesKey(action)) return `s3:${action} needs an access key without limits.`;
     const isRepair = identity && !isLimited(limits) && POLICY_ACTIONS.includes(action) && this.acls.container.isOwner(identity);
     const { policy, isVersioned } = this.settings;
     if (!isRepair && policy?.value.denies({ identity, action, key, facts: this.facts, isVersioned })) {
       return `The policy of bucket ${label} denies s3:${action}.`;
+    }
+    if (this.mayPurge(action) && policy?.value.denies({ identity, action: 'DeleteObjectVersion', key, facts: this.facts, isVersioned })) {
+      return `The policy of bucket ${label} denies s3:DeleteObjectVersion, and a lifecycle rule would delete a version for its tags.`;
     }
     return isWrite && !this.bucket.keyspace.isWritable
       ? `Bucket ${label} is read-only: its ACL does not let the gateway write.`
       : undefined;
   }
 
-  /** A bucket that is deleted and created again has lost its restrictions. */
-  private isAdministration(action: Action): boolean {
-    const { policy, block } = this.settings;
-    return ADMINISTRATION.includes(action) || (action === 'DeleteBucket' && (policy !== undefined || Object.values(block).includes(true)));
+  /** It would let a limited key lift a restriction, or act beyond its limits and its lifetime. */
+  private outlivesKey(action: Action): boolean {
+    const [{ policy, block }, { risk }] = [this.settings, ACTIONS[action]];
+    // Whether it suspends versioning is in its body: see `requireUnlimited`.
+    if (action === 'PutBucketVersioning') return false;
+    if (risk === 'dropsSettings') return policy !== undefined || Object.values(block).includes(true);
+    return risk === 'purgesBySetting' || risk === 'exposesBySetting';
+  }
+
+  private mayPurge(action: Action): boolean {
+    const selectsByTags = ({ isEnabled, noncurrent, tags }: LifecycleRule): boolean =>
+      isEnabled && noncurrent !== undefined && tags.length > 0;
+    return ACTIONS[action].risk === 'purgesByRule' && this.settings.lifecycle?.value.some(selectsByTags) === true;
   }
 
   private aclsAllow(actor: Identity, action: Action): boolean {
     const { pool, container } = this.acls;
-    return (actor === this.call.caller.identity || mayUsePool(pool, actor)) && meetsNeed(container, actor, NEED_OF[action]);
+    return (actor === this.call.caller.identity || mayUsePool(pool, actor)) && meetsNeed(container, actor, ACTIONS[action].need);
   }
 
   private isIn(audience: Audience): boolean {

@@ -1,68 +1,96 @@
 // The actions that bucket policies name, without their prefix `s3:`.
 import type { Need } from '../buckets/bucket.js';
 
-const OBJECT_NEEDS = {
-  GetObject: 'read',
-  GetObjectAcl: 'read',
-  GetObjectTagging: 'read',
-  GetObjectRetention: 'read',
-  GetObjectLegalHold: 'read',
-  ListMultipartUploadParts: 'read',
-  GetObjectVersion: 'read',
-  GetObjectVersionAcl: 'read',
-  GetObjectVersionTagging: 'read',
-  PutObjectVersionAcl: 'write',
-  PutObjectVersionTagging: 'write',
-  DeleteObjectVersion: 'write',
-  DeleteObjectVersionTagging: 'write',
-  PutObject: 'write',
-  PutObjectAcl: 'write',
-  PutObjectTagging: 'write',
-  DeleteObject: 'write',
-  DeleteObjectTagging: 'write',
-  AbortMultipartUpload: 'write',
-} as const satisfies Record<string, Need>;
+/** The most that an action can destroy or expose. */
+export type Risk =
+  /** It changes nothing that decides what is kept, or who reads it. */
+  | 'none'
+  /** It shows data or names to its caller. */
+  | 'reads'
+  /** It replaces or removes a current object or an upload. Versioning keeps what was stored. */
+  | 'replaces'
+  /** It can give one object readers, for as long as the caller's key can read it. */
+  | 'publishes'
+  /** It destroys a version for good. */
+  | 'purges'
+  /** As `purges`, where a lifecycle rule selects noncurrent versions by their tags. */
+  | 'purgesByRule'
+  /** As a setting, which outlives the key and ignores its limits, it can destroy versions, or give objects readers. */
+  | 'purgesBySetting'
+  | 'exposesBySetting'
+  /** It destroys the settings that protect the bucket's name. */
+  | 'dropsSettings';
 
-const BUCKET_NEEDS = {
-  ListBucket: 'read',
-  ListBucketVersions: 'read',
-  ListBucketMultipartUploads: 'read',
-  GetAccelerateConfiguration: 'read',
-  GetBucketAcl: 'read',
-  GetBucketCORS: 'read',
-  GetBucketLocation: 'read',
-  GetBucketLogging: 'read',
-  GetBucketNotification: 'read',
-  GetBucketObjectLockConfiguration: 'read',
-  GetBucketOwnershipControls: 'read',
-  GetBucketPolicy: 'read',
-  GetBucketPolicyStatus: 'read',
-  GetBucketPublicAccessBlock: 'read',
-  GetBucketRequestPayment: 'read',
-  GetBucketTagging: 'read',
-  GetBucketVersioning: 'read',
-  GetBucketWebsite: 'read',
-  GetEncryptionConfiguration: 'read',
-  GetLifecycleConfiguration: 'read',
-  GetReplicationConfiguration: 'read',
-  PutBucketAcl: 'configure',
-  PutBucketCORS: 'configure',
-  PutBucketPolicy: 'configure',
-  PutBucketPublicAccessBlock: 'configure',
-  PutBucketTagging: 'configure',
-  PutBucketVersioning: 'configure',
-  PutLifecycleConfiguration: 'configure',
-  DeleteBucketPolicy: 'configure',
-  DeleteBucket: 'destroy',
-} as const satisfies Record<string, Need>;
+export interface ActionClass {
+  readonly on: 'object' | 'bucket';
+  /** In the container's ACL. */
+  readonly need: Need;
+  readonly risk: Risk;
+}
 
-export type Action = keyof typeof OBJECT_NEEDS | keyof typeof BUCKET_NEEDS;
+const onObject = (need: Need, risk: Risk): ActionClass => ({ on: 'object', need, risk });
+const onBucket = (need: Need, risk: Risk): ActionClass => ({ on: 'bucket', need, risk });
+const READS_SETTING = onBucket('read', 'none');
 
-/** What each action needs in the container's ACL. */
-export const NEED_OF: Readonly<Record<Action, Need>> = { ...OBJECT_NEEDS, ...BUCKET_NEEDS };
+/** The one table by which limited keys, policies and the container's ACL judge an action. */
+export const ACTIONS = {
+  GetObject: onObject('read', 'reads'),
+  GetObjectAcl: onObject('read', 'reads'),
+  GetObjectTagging: onObject('read', 'reads'),
+  GetObjectRetention: onObject('read', 'reads'),
+  GetObjectLegalHold: onObject('read', 'reads'),
+  ListMultipartUploadParts: onObject('read', 'reads'),
+  GetObjectVersion: onObject('read', 'reads'),
+  GetObjectVersionAcl: onObject('read', 'reads'),
+  GetObjectVersionTagging: onObject('read', 'reads'),
+  PutObjectVersionAcl: onObject('write', 'publishes'),
+  PutObjectVersionTagging: onObject('write', 'purgesByRule'),
+  DeleteObjectVersion: onObject('write', 'purges'),
+  DeleteObjectVersionTagging: onObject('write', 'replaces'),
+  PutObject: onObject('write', 'replaces'),
+  PutObjectAcl: onObject('write', 'publishes'),
+  PutObjectTagging: onObject('write', 'replaces'),
+  DeleteObject: onObject('write', 'replaces'),
+  DeleteObjectTagging: onObject('write', 'replaces'),
+  AbortMultipartUpload: onObject('write', 'replaces'),
+  ListBucket: onBucket('read', 'reads'),
+  ListBucketVersions: onBucket('read', 'reads'),
+  ListBucketMultipartUploads: onBucket('read', 'reads'),
+  GetAccelerateConfiguration: READS_SETTING,
+  GetBucketAcl: READS_SETTING,
+  GetBucketCORS: READS_SETTING,
+  GetBucketLocation: READS_SETTING,
+  GetBucketLogging: READS_SETTING,
+  GetBucketNotification: READS_SETTING,
+  GetBucketObjectLockConfiguration: READS_SETTING,
+  GetBucketOwnershipControls: READS_SETTING,
+  GetBucketPolicy: READS_SETTING,
+  GetBucketPolicyStatus: READS_SETTING,
+  GetBucketPublicAccessBlock: READS_SETTING,
+  GetBucketRequestPayment: READS_SETTING,
+  GetBucketTagging: READS_SETTING,
+  GetBucketVersioning: READS_SETTING,
+  GetBucketWebsite: READS_SETTING,
+  GetEncryptionConfiguration: READS_SETTING,
+  GetLifecycleConfiguration: READS_SETTING,
+  GetReplicationConfiguration: READS_SETTING,
+  PutBucketAcl: onBucket('configure', 'exposesBySetting'),
+  // A page still needs a signature, or a public object.
+  PutBucketCORS: onBucket('configure', 'none'),
+  PutBucketPolicy: onBucket('configure', 'exposesBySetting'),
+  PutBucketPublicAccessBlock: onBucket('configure', 'exposesBySetting'),
+  PutBucketTagging: onBucket('configure', 'none'),
+  // While it is suspended, a write destroys the null version.
+  PutBucketVersioning: onBucket('configure', 'purgesBySetting'),
+  PutLifecycleConfiguration: onBucket('configure', 'purgesBySetting'),
+  DeleteBucketPolicy: onBucket('configure', 'exposesBySetting'),
+  DeleteBucket: onBucket('destroy', 'dropsSettings'),
+} as const satisfies Record<string, ActionClass>;
+
+export type Action = keyof typeof ACTIONS;
 
 export const ACTIONS_BY_NAME: ReadonlyMap<string, Action> = new Map([
-  ...(Object.keys(NEED_OF) as Action[]).map((action) => [action, action] as const),
+  ...(Object.keys(ACTIONS) as Action[]).map((action) => [action, action] as const),
   ['GetObjectAttributes', 'GetObject'],
   ['GetObjectVersionAttributes', 'GetObjectVersion'],
 ]);
@@ -106,5 +134,5 @@ export const UNPERFORMED_ACTIONS: readonly string[] = [
 ];
 
 export function isOnObject(action: Action): boolean {
-  return action in OBJECT_NEEDS;
+  return ACTIONS[action].on === 'object';
 }

@@ -6,6 +6,7 @@ import { errorMessage, getLogger } from '@daos/gurt';
 import { forEachByKey } from '../by_key.js';
 import { S3Error, toS3Error } from '../errors.js';
 import { asciiJson } from '../observer.js';
+import { Backlog } from './backlog.js';
 import type { Bucket } from './bucket.js';
 import type { Buckets } from './buckets.js';
 import { enforcerOf, expiringKeys, type Enforcer, type ExpiringKey } from './expiring_keys.js';
@@ -34,6 +35,8 @@ export interface ExpiryEvent {
  * being exactly as it was judged, so it does not matter who gets there first.
  */
 export class Expirer {
+  /** By bucket, of its last pass, unless that has left nothing. */
+  readonly backlogs = new Map<string, Backlog>();
   private readonly due = new Set<string>();
   private readonly timer: NodeJS.Timeout;
   private running: Promise<void> | undefined;
@@ -50,7 +53,8 @@ export class Expirer {
 
   /** Never rejects. */
   async visitAll(): Promise<void> {
-    for (const label of await this.buckets.labels().catch(() => [])) this.visit(label);
+    const labels = await this.buckets.labels().catch(() => []);
+    for (const label of new Set([...labels, ...this.backlogs.keys()])) this.visit(label);
   }
 
   /** Soon, and one bucket at a time. */
@@ -69,16 +73,25 @@ export class Expirer {
     for (const label of this.due) {
       this.due.delete(label);
       if (this.isClosed) return;
+      const backlog = new Backlog();
       await this.buckets
-        .use(label, (bucket) => this.expire(label, bucket), { isPassing: true })
+        .use(label, (bucket) => this.expire(label, bucket, backlog), { isPassing: true })
         .catch((error: unknown) => {
           const isServed = !['NoSuchBucket', 'AccessDenied'].includes(toS3Error(error).code);
-          if (isServed) log.error(`applying the lifecycle rules of bucket ${label}: ${errorMessage(error)}`);
+          if (isServed) backlog.add('error', `cannot be applied: ${errorMessage(error)}`);
         });
+      this.report(label, backlog);
     }
   }
 
-  private async expire(label: string, bucket: Bucket): Promise<void> {
+  /** The log gets only changes. */
+  private report(label: string, backlog: Backlog): void {
+    if (backlog.kinds !== this.backlogs.get(label)?.kinds) for (const line of backlog.lines(label)) log.error(line);
+    if (backlog.isEmpty) this.backlogs.delete(label);
+    else this.backlogs.set(label, backlog);
+  }
+
+  private async expire(label: string, bucket: Bucket, backlog: Backlog): Promise<void> {
     const { keyspace } = bucket;
     const { lifecycle } = await bucket.settings.get();
     if (!lifecycle) return;
@@ -91,14 +104,14 @@ export class Expirer {
       return !this.isClosed && current?.document === lifecycle.document ? enforcerOf(bucket, current, { pool, container }) : undefined;
     };
     const { user, obstacle } = (await enforcer()) ?? {};
-    if (obstacle !== undefined) log.error(`the lifecycle rules of bucket ${label} are not in force: ${obstacle}`);
+    if (obstacle !== undefined) backlog.add('permission', `are not in force: ${obstacle}`);
     if (!user) return;
-    const isInForce = async (): Promise<boolean> => (await enforcer())?.user?.uid === user.uid;
+    const isInForce = async (): Promise<boolean> => !backlog.isHopeless && (await enforcer())?.user?.uid === user.uid;
     for (const upload of await keyspace.listUploads(user)) {
       if (!isUploadExpired(lifecycle.value, upload.key, upload.createdMs, Date.now(), this.dayMs) || !(await isInForce())) continue;
-      await this.recorded({ operation: 'ExpireUpload', bucket: label, key: upload.key }, () => keyspace.abortUpload(upload));
+      await this.recorded({ operation: 'ExpireUpload', bucket: label, key: upload.key }, backlog, () => keyspace.abortUpload(upload));
     }
-    const refused = { count: 0, example: '' };
+    const addsMarkers = (await keyspace.versioning()) === 'enabled';
     for await (const page of expiringKeys(keyspace, lifecycle.value, this.dayMs)) {
       if (!(await isInForce())) break;
       const due = page.filter(({ timeMs }) => timeMs <= Date.now());
@@ -107,34 +120,40 @@ export class Expirer {
         ({ info }) => info.key,
         DELETES_IN_FLIGHT,
         async (key) => {
-          if (!canRemove(user, key.info)) [refused.count, refused.example] = [refused.count + 1, key.info.key];
-          else if (await isInForce()) await this.remove(label, bucket, user, key);
+          const { info } = key;
+          if (!canRemove(user, info)) {
+            const reason = "only those of the bucket's owner apply to the files of all users";
+            backlog.add('permission', `may not remove $count expired keys, such as ${asciiJson(info.key)}: ${reason}`);
+          } else if (addsMarkers && !info.version && backlog.counts.space > 0) backlog.counts.space++;
+          else if (await isInForce()) await this.remove(label, bucket, user, key, backlog);
         },
       );
     }
-    if (refused.count === 0) return;
-    log.error(
-      `the lifecycle rules of bucket ${label} may not remove ${refused.count} expired keys, such as ${asciiJson(refused.example)}: ` +
-        "only those of the bucket's owner apply to the files of all users",
-    );
   }
 
-  private remove(bucket: string, { keyspace }: Bucket, user: User, { info, rule, isNoncurrent }: ExpiringKey): Promise<void> {
+  private remove(
+    bucket: string,
+    { keyspace }: Bucket,
+    user: User,
+    { info, rule, isNoncurrent }: ExpiringKey,
+    backlog: Backlog,
+  ): Promise<void> {
     const { key, size } = info;
     const versionId = info.version?.id;
     const operation = versionId === undefined ? 'ExpireObject' : 'ExpireVersion';
-    return this.recorded({ operation, bucket, key, versionId, rule: rule.id, size }, () =>
+    return this.recorded({ operation, bucket, key, versionId, rule: rule.id, size }, backlog, () =>
       keyspace.remove(key, user, unchanged(info), { versionId, sparesLatest: isNoncurrent }),
     );
   }
 
-  private async recorded(event: ExpiryEvent, remove: () => Promise<unknown>): Promise<void> {
+  private async recorded(event: ExpiryEvent, backlog: Backlog, remove: () => Promise<unknown>): Promise<void> {
     await this.record(event);
     try {
       await remove();
+      backlog.succeeded();
     } catch (error) {
       await this.record({ ...event, error: toS3Error(error).code });
-      if (!isDfsError(error, 'ENOENT', 'EACCES', 'EBUSY') && !(error instanceof S3Error)) throw error;
+      if (!isDfsError(error, 'ENOENT', 'EACCES', 'EBUSY') && !(error instanceof S3Error)) backlog.failed(event.key, error);
     }
   }
 }

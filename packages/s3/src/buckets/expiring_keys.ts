@@ -32,6 +32,10 @@ export function enforcerOf({ keyspace }: Bucket, { grantor }: Granted<unknown>, 
 
 /** Every key, noncurrent version and delete marker that has an expiry, in pages that may be empty. The latter two have `info.version`. */
 export async function* expiringKeys(keyspace: Keyspace, rules: readonly LifecycleRule[], dayMs: number): AsyncGenerator<ExpiringKey[]> {
+  // They go first, because they free space, while the expiry of a current version takes space for its marker.
+  const isVersioned = (await keyspace.versioning()) !== undefined;
+  const onVersions = rules.filter(({ noncurrent, expiresMarkers, days }) => isVersioned && (noncurrent ?? (expiresMarkers || days)));
+  for (const prefix of prefixesOf(onVersions)) yield* expiringVersions(allVersions(keyspace, prefix), rules, dayMs);
   const listing = randomUUID();
   for (const prefix of prefixesOf(rules.filter(({ days, dateMs }) => (days ?? dateMs) !== undefined))) {
     for (let after: string | undefined = ''; after !== undefined;) {
@@ -42,10 +46,6 @@ export async function* expiringKeys(keyspace: Keyspace, rules: readonly Lifecycl
       });
       after = page.next;
     }
-  }
-  if ((await keyspace.versioning()) === undefined) return;
-  for (const prefix of prefixesOf(rules.filter(({ noncurrent, expiresMarkers, days }) => noncurrent ?? (expiresMarkers || days)))) {
-    yield* expiringVersions(allVersions(keyspace, prefix), rules, dayMs);
   }
 }
 

@@ -84,8 +84,9 @@ async function deleteTogether({ access, bucket }: OpenCall, objects: readonly De
 
 /** A key that is not a valid path does not exist, which is no error. */
 async function remove(call: BucketCall, [etag, size, modified]: readonly (string | undefined)[]): Promise<Deleted | undefined> {
-  const { bucket, key, versionId, identity } = call;
-  return bucket.keyspace.remove(key, identity, deleteCondition(identity, etag, size, modified), { versionId }).catch((error: unknown) => {
+  const { bucket, access, key, versionId, identity } = call;
+  const version = { versionId, ownsHistory: access.ownsHistory(identity) };
+  return bucket.keyspace.remove(key, identity, deleteCondition(identity, etag, size, modified), version).catch((error: unknown) => {
     if (!isDfsError(error, 'EINVAL')) throw error;
     return undefined;
   });

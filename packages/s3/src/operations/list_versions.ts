@@ -21,6 +21,7 @@ export async function listObjectVersions(call: BucketCall): Promise<void> {
     afterVersion,
     limit,
     others,
+    ownsHistory: access.ownsHistory(identity),
   });
   const objects = await objectsXml(
     call,
@@ -30,7 +31,9 @@ export async function listObjectVersions(call: BucketCall): Promise<void> {
   );
   const elementOf = ({ info, isLatest }: ListedVersion): Named => {
     // Clients order versions by their times, so these are not rounded to seconds.
-    const own = { VersionId: info.version.id, IsLatest: isLatest, LastModified: exactlyModifiedOf(info).toISOString() };
+    const { id, sinceMs } = info.version;
+    const since = sinceMs === undefined ? exactlyModifiedOf(info) : new Date(sinceMs);
+    const own = { VersionId: id, IsLatest: isLatest, LastModified: since.toISOString() };
     if (info.version.isMarker)
       return new Named('DeleteMarker', { Key: parameters.encode(info.key), ...own, Owner: ownerXml(info.uid, identity) });
     return new Named('Version', { ...(objects.shift() as XmlFields), ...own });

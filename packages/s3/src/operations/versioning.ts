@@ -17,8 +17,10 @@ export async function getBucketVersioning({ exchange, bucket }: BucketCall): Pro
 }
 
 export async function putBucketVersioning(call: BucketCall): Promise<void> {
-  const { exchange, bucket } = call;
-  await bucket.keyspace.setVersioning(parseVersioning(await readDocument(call)));
+  const { exchange, bucket, access } = call;
+  const status = parseVersioning(await readDocument(call));
+  if (status === 'suspended') access.requireUnlimited('Suspending versioning');
+  await bucket.keyspace.setVersioning(status);
   bucket.settings.invalidate();
   exchange.send(200);
 }
