@@ -59,7 +59,7 @@ export class DiskChanges {
     const path = successor ?? this.formerPath(slot);
     // It may have come back a moment ago, with data that no other disk has.
     if (set.problems.has(slot) && set.member(slot).state !== 'new') await servers.inTurn(() => servers.restart(slot));
-    this.checkOthers(slot, await this.hasFailed(slot));
+    await this.checkOthers(slot);
     const { replaces = [], isAdded } = set.member(slot);
     await this.fill(await this.enroll(path, { replaces: [...replaces, slot], ...(isAdded && { isAdded }) }));
   }
@@ -71,7 +71,7 @@ export class DiskChanges {
     if (present !== undefined) throw new Error(`${path} is the place of a disk that has failed: run ${replaceCommand(set.dir, path)}`);
     if (shareCount(set.membership) === DISKS_MAX)
       throw new Error(`a system has at most ${DISKS_MAX} disks: replace them with larger ones instead`);
-    this.checkOthers(undefined, false);
+    await this.checkOthers(undefined);
     await this.fill(await this.enroll(path, { isAdded: true }));
   }
 
@@ -121,7 +121,7 @@ export class DiskChanges {
     const [rank, ...failed] = known.filter((each) => each !== undefined);
     if (rank === undefined) return undefined;
     const old = replaces[known.indexOf(rank)] ?? slot;
-    const force = await this.hasFailed(old);
+    const force = set.problems.has(old) || (await this.failedSlots()).has(old);
     // `checkNewDisk` has compared the sizes.
     await systemReplace(client, { rank, successor, force, overcommit: true }, STEP);
     const status = await systemReplaceWait(client, (text) => this.onProgress(inDiskTerms(text, set)), servers.signal);
@@ -226,19 +226,22 @@ export class DiskChanges {
     throw new Error(`nothing is mounted at ${mountPoint}: mount the new disk there. To use the bare directory, name ${path} twice`);
   }
 
-  private async hasFailed(slot: number): Promise<boolean> {
+  /** Those that this host cannot use, and those whose data the servers cannot. */
+  private async failedSlots(): Promise<Set<number>> {
     const { set, servers } = this;
-    if (set.problems.has(slot)) return true;
     using ranks = await servers.connect();
-    return (await faultyRanks(ranks.client)).has(set.member(slot).rank ?? -1);
+    const faulty = await faultyRanks(ranks.client);
+    return new Set(set.slots.filter((slot) => set.problems.has(slot) || faulty.has(set.member(slot).rank ?? -1)));
   }
 
   /** One disk changes at a time, and those that have failed come first. */
-  private checkOthers(slot: number | undefined, isUrgent: boolean): void {
+  private async checkOthers(slot: number | undefined): Promise<void> {
     const { set } = this;
+    const failed = slot !== undefined && set.problems.has(slot) ? new Set([slot]) : await this.failedSlots();
+    const isUrgent = slot !== undefined && failed.has(slot);
     const others = set.slots.filter((each) => each !== slot && successorOf(set.membership, each) === undefined);
     const other = others.find(
-      (each) => (isUnfinished(set.member(each)) && !(isUrgent && !set.member(each).replaces)) || (!isUrgent && set.problems.has(each)),
+      (each) => (isUnfinished(set.member(each)) && !(isUrgent && !set.member(each).replaces)) || (!isUrgent && failed.has(each)),
     );
     if (other === undefined) return;
     throw new Error(`${set.name(other)} is not in service: wait until it is, or first run ${replaceCommand(set.dir, set.name(other))}`);
