@@ -16,6 +16,8 @@ from typing import Any, Callable, TypeVar
 
 from fsspec import AbstractFileSystem
 from fsspec.callbacks import DEFAULT_CALLBACK
+from fsspec.compression import compr
+from fsspec.core import get_compression
 from fsspec.spec import AbstractBufferedFile
 from fsspec.utils import other_paths
 
@@ -181,7 +183,12 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
         mount, inner = self._locate(path)
         if not stat.S_ISDIR(mount.stat(inner, follow=False).st_mode):
             check_errno(errno.ENOTDIR, mount.url(inner))
-        mount.remove(inner)
+        try:
+            mount.remove(inner)
+        except OSError as error:
+            if error.errno == errno.ENOTEMPTY and not self.ls(path):
+                error.strerror = "the directory holds unfinished files (.pydaos-*.tmp); once no program writes there, use rm(recursive=True)"
+            raise
 
     def rm_file(self, path: str) -> None:
         """Remove a file or a symbolic link."""
@@ -318,19 +325,20 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
 
     @contextlib.contextmanager
     def _whole_file(self, path: str, mode: str = "overwrite", **options: Any) -> Iterator[Any]:
-        """A file to write, which does not appear if the block raises. Transactions and options such as `compression` go through `open`."""
+        """A file to write, which does not appear if the block raises."""
         (mount, inner), is_exclusive = self._locate(path), mode == "create"
         replacement = None
-        if not self._intrans and not options:
+        if not self._intrans:
             replacement = (
                 Replacement(mount, inner, True, self._creation) if is_exclusive else Replacement.overwriting(mount, inner, self._creation)
             )
-        if replacement:
-            with replacement, RawFile(replacement.entry, "wb") as raw:
-                yield raw
-        else:
+        if not replacement:
             with self.open(path, "xb" if is_exclusive else "wb", **options) as file:
                 yield file
+            return
+        compress = compr[get_compression(path, options.get("compression"))]
+        with replacement, RawFile(replacement.entry, "wb") as raw, compress(raw, mode="w") as file:
+            yield file
 
     def _locate(self, path: str) -> tuple[Mount, str]:
         pool, _, rest = self._strip_protocol(path).partition("/")

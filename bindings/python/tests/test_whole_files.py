@@ -1,20 +1,21 @@
 """Whole files appear atomically, with the attributes that a write in place would leave."""
 
 import errno
+import gzip
 import os
 from concurrent.futures import ThreadPoolExecutor
 
 import pytest
 
 from pydaos._files.entry import Entry
-from pydaos.torch import Checkpoint
+from pydaos.torch import Checkpoint, Dataset
 
 SIZES = [0, 100, 200_000]
 # One test replaces it.
 WRITE = Entry.write
 
 
-@pytest.fixture(params=["pipe", "open", "put", "copy"])
+@pytest.fixture(params=["pipe", "open", "put", "copy", "options"])
 def write(request, fs, name, tmp_path):
     def through_open(path, data):
         with fs.open(path, "wb", block_size=4096) as file:
@@ -31,7 +32,10 @@ def write(request, fs, name, tmp_path):
             WRITE(entry, memoryview(data), 0)
         fs.cp_file(f"tank/home/{name}.source", path)
 
-    return {"pipe": fs.pipe_file, "open": through_open, "put": put, "copy": copy}[request.param]
+    def with_options(path, data):
+        fs.pipe_file(path, data, block_size=4096)
+
+    return {"pipe": fs.pipe_file, "open": through_open, "put": put, "copy": copy, "options": with_options}[request.param]
 
 
 def test_a_reader_beside_a_writer_gets_whole_contents(fs, directory, write, stored):
@@ -68,6 +72,40 @@ def test_a_replaced_file_keeps_its_attributes(fs, directory, write):
     write(f"{directory}/file", b"new")
     info = fs.info(f"{directory}/file")
     assert (info["mode"] & 0o777, info["uid"], info["gid"], mount.xattrs(inner)) == (0o660, 12, 34, {b"user.origin": b"lab"})
+
+
+def test_a_replaced_file_keeps_its_layout(fs, directory, write):
+    mount, inner = fs._locate(f"{directory}/file")
+    type(fs)(object_class="S1", chunk_size=8192).pipe_file(f"{directory}/file", b"old")
+    with mount.open(inner) as old:
+        write(f"{directory}/file", b"new")
+        with mount.open(inner) as new:
+            assert new.layout() == (old.layout()[0], 8192)
+
+
+def test_a_transaction_keeps_the_permissions(fs, directory):
+    mount, inner = fs._locate(f"{directory}/file")
+    fs.pipe_file(f"{directory}/file", b"old")
+    mount.chmod(inner, 0o600)
+    with fs.transaction:
+        fs.pipe_file(f"{directory}/file", b"new")
+    assert fs.info(f"{directory}/file")["mode"] & 0o777 == 0o600
+
+
+def test_compression_applies_to_a_whole_file(fs, directory):
+    fs.pipe_file(f"{directory}/file.gz", b"text", compression="infer")
+    assert gzip.decompress(fs.cat_file(f"{directory}/file.gz")) == b"text"
+
+
+def test_an_unfinished_file_is_no_sample_and_moves_with_its_directory(fs, directory, stored):
+    fs.mkdir(f"{directory}/old")
+    with fs.open(f"{directory}/old/file", "wb", block_size=4) as file:
+        file.write(b"unfinished")
+        assert len(Dataset("tank", "home", directory.removeprefix("tank/home"))) == 0
+        with pytest.raises(OSError, match="unfinished files"):
+            fs.rmdir(f"{directory}/old")
+        fs.mv(f"{directory}/old", f"{directory}/new", recursive=True)
+    assert (stored(f"{directory}/new"), fs.cat_file(f"{directory}/new/file")) == (["file"], b"unfinished")
 
 
 def test_an_open_file_appears_with_its_first_flush(fs, directory):

@@ -8,7 +8,7 @@ from ctypes import byref, c_uint32, c_uint64
 from .._native import abi
 from .._native.errors import check_errno
 from .._native.library import Handle, lib
-from .._native.values import decode, pointer_to
+from .._native.values import c_string, decode, pointer_to
 
 PAGE_ENTRIES = 128
 # Bounds the copy of a read-only buffer, and the buffer of a read that may end early. The library transfers its pieces in parallel.
@@ -28,6 +28,21 @@ class Entry:
         oid = abi.daos_obj_id_t()
         check_errno(lib.dfs_obj2id(self.handle, byref(oid)), self.url)
         return oid.hi, oid.lo
+
+    def layout(self) -> tuple[int, int]:
+        """The class and the chunk size of a file."""
+        info = abi.dfs_obj_info_t()
+        check_errno(lib.dfs_obj_get_info(self._mount, self.handle, byref(info)), self.url)
+        return info.doi_oclass_id, info.doi_chunk_size
+
+    def rename(self, name: str, new_name: str) -> None:
+        """Rename an entry of a directory, wherever that has moved."""
+        old, new = c_string(name, "name"), c_string(new_name, "name")
+        check_errno(lib.dfs_move(self._mount, self.handle, old, self.handle, new, None), f"{self.url}/{new_name}")
+
+    def remove(self, name: str) -> None:
+        """Remove an entry of a directory, wherever that has moved."""
+        check_errno(lib.dfs_remove(self._mount, self.handle, c_string(name, "name"), False, None), f"{self.url}/{name}")
 
     def size(self) -> int:
         """The present size of a file."""

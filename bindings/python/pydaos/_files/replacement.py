@@ -12,6 +12,7 @@ import uuid
 
 from .._native import abi
 from .._native.errors import check_errno
+from .entry import Entry
 from .mount import Creation, Mount
 
 _TEMPORARY_NAME = re.compile(r"\.pydaos-[0-9a-f]{32}\.tmp")
@@ -33,6 +34,7 @@ class Replacement:
         if exclusive and mount.exists(path):
             check_errno(errno.EEXIST, mount.url(path))
         self._mount, self._path, self._exclusive = mount, path, exclusive
+        self._directory: Entry | None = None
         self._temporary = posixpath.join(posixpath.dirname(path), f".pydaos-{uuid.uuid4().hex}.tmp")
         try:
             self.entry = mount.open(self._temporary, os.O_RDWR | os.O_CREAT | os.O_EXCL, creation)
@@ -43,7 +45,7 @@ class Replacement:
 
     @classmethod
     def overwriting(cls, mount: Mount, path: str, creation: Creation) -> Replacement | None:
-        """One with the effect of a write in place: it follows symbolic links, and keeps the mode, the owner and the extended attributes.
+        """One with the effect of a write in place: it follows symbolic links, and keeps the permissions, owner, layout and extended attributes.
 
         None for what a rename cannot stand in for: a file with several hard links, and any entry that is no file.
         """
@@ -59,7 +61,12 @@ class Replacement:
             path = posixpath.join(posixpath.dirname(path), target)
         if not stat.S_ISREG(old.st_mode) or old.st_nlink > 1:
             return None
-        replacement = cls(mount, path, False, creation._replace(mode=old.st_mode & 0o777))
+        try:
+            with mount.open(path) as file:
+                class_id, chunk_size = file.layout()
+        except FileNotFoundError:
+            return cls(mount, path, False, creation)
+        replacement = cls(mount, path, False, creation._replace(mode=old.st_mode & 0o777, class_id=class_id, chunk_size=chunk_size))
         try:
             replacement._inherit(old)
         except BaseException:
@@ -67,9 +74,17 @@ class Replacement:
             raise
         return replacement
 
+    def follow_directory(self) -> None:
+        """For a file that stays open for long: from now on, its directory may be renamed."""
+        self._directory = self._mount.open_directory(posixpath.dirname(self._path))
+
     def publish(self) -> None:
         """Give the file its name. It stays open."""
-        self._mount.rename(self._temporary, self._path, replaces=not self._exclusive)
+        if self._directory:
+            self._directory.rename(posixpath.basename(self._temporary), posixpath.basename(self._path))
+            self._directory.close()
+        else:
+            self._mount.rename(self._temporary, self._path, replaces=not self._exclusive)
 
     def commit(self) -> None:
         """Close the file, and give it its name."""
@@ -83,7 +98,11 @@ class Replacement:
         if not self.entry.handle.is_current:
             return
         with contextlib.suppress(OSError):
-            self._mount.remove(self._temporary)
+            if self._directory:
+                with self._directory:
+                    self._directory.remove(posixpath.basename(self._temporary))
+            else:
+                self._mount.remove(self._temporary)
 
     def __enter__(self) -> Replacement:
         return self
@@ -121,7 +140,7 @@ class Replacement:
 def create_small(mount: Mount, path: str, data: memoryview, exclusive: bool, creation: Creation) -> bool:
     """Create a file with one request. False if it is too large for that, or exists and may be replaced."""
     try:
-        if len(data) <= _SMALL_BYTES:
+        if len(data) <= _SMALL_BYTES and path != "/":
             mount.create_small(path, data, creation)
             return True
     except OSError as error:

@@ -38,7 +38,8 @@ def open_stream(mount: Mount, path: str, mode: str, creation: Creation, buffer_s
     if deferred:
         if kind not in "wx" or is_update:
             raise ValueError(f"a transaction can only write whole files: open {mount.url(path)} with mode 'wb' or 'xb', not {mode!r}")
-        return DeferredWriter(Replacement(mount, path, kind == "x", creation), buffer_size or _WRITE_BUFFER_BYTES)
+        replacement = Replacement.overwriting(mount, path, creation) if kind == "w" else None
+        return DeferredWriter(replacement or Replacement(mount, path, kind == "x", creation), buffer_size or _WRITE_BUFFER_BYTES)
     if kind == "w" and not is_update and (replacement := Replacement.overwriting(mount, path, creation)):
         return ReplacingWriter(replacement, buffer_size or _WRITE_BUFFER_BYTES)
     raw = RawFile(mount.open(path, _FLAGS[kind] | (os.O_RDWR if is_update else os.O_WRONLY), creation), f"{kind}b{'+' * is_update}")
@@ -146,6 +147,7 @@ class ReplacingWriter(Writer):
     """A file in mode "wb". The old one stays until the first `flush` or `close`, and for good if a write has failed by then."""
 
     def __init__(self, replacement: Replacement, buffer_size: int) -> None:
+        replacement.follow_directory()
         self._file = RawFile(replacement.entry, "wb")
         self._replacement: Replacement | None = replacement
         self._owner = os.getpid()

@@ -93,6 +93,10 @@ class struct_duns_attr_t(Structure):
     _fields_ = (("_head", c_uint32 * 7), ("da_pool", c_char * 128), ("da_cont", c_char * 128), ("_rest", c_uint64 * 24))
 
 
+class dfs_obj_info_t(Structure):
+    _fields_ = (("doi_oclass_id", c_uint32), ("doi_chunk_size", c_uint64), ("_rest", c_uint64 * 3))
+
+
 class struct_dirent(Structure):
     _fields_ = (("d_ino", c_uint64), ("d_off", c_int64), ("d_reclen", c_uint16), ("d_type", c_uint8), ("d_name", c_char * 256))
 
@@ -188,6 +192,9 @@ PARAMETERS: dict[str, tuple[Any, ...]] = {
     "dfs_lookup": (_HANDLE, _TEXT, c_int, _POINTER, _POINTER, _POINTER),
     "dfs_release": (_HANDLE,),
     "dfs_obj2id": (_HANDLE, _POINTER),
+    "dfs_obj_get_info": (_HANDLE, _HANDLE, _POINTER),
+    "dfs_move": (_HANDLE, _HANDLE, _TEXT, _HANDLE, _TEXT, _POINTER),
+    "dfs_remove": (_HANDLE, _HANDLE, _TEXT, c_bool, _POINTER),
     "dfs_get_size": (_HANDLE, _HANDLE, _POINTER),
     "dfs_punch": (_HANDLE, _HANDLE, c_uint64, c_uint64),
     "dfs_readdirplus": (_HANDLE, _HANDLE, _POINTER, _POINTER, _POINTER, _POINTER),

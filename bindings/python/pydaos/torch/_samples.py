@@ -8,6 +8,7 @@ from collections.abc import Sequence
 
 from .._files.entry import TRANSFER_BYTES
 from .._files.mount import Mount
+from .._files.replacement import is_temporary
 from .._native import abi
 from .._native.concurrency import parallel_map
 
@@ -38,7 +39,8 @@ def scan(mount: Mount, root: str, page_entries: int, workers: int) -> list[Sampl
     def list_part(work: tuple[str, int]) -> list[tuple[str, abi.struct_stat]]:
         path, part = work
         with mount.open_directory(path) as directory:
-            return [(posixpath.join(path, name), attributes) for name, attributes in directory.list(part, page_entries)]
+            listed = directory.list(part, page_entries)
+            return [(posixpath.join(path, name), attributes) for name, attributes in listed if not is_temporary(name)]
 
     samples: list[Sample] = []
     level = [root]
