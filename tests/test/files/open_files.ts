@@ -57,6 +57,22 @@ export function itKeepsOpenFiles(mounted: () => { dfs: Dfs; cont: Container }): 
     expect(await moving.read(Buffer.alloc(10), 0)).toBe(3);
   }, 240_000);
 
+  it('tells a file that was renamed long after its open from one that was removed and written again', async () => {
+    const { dfs, cont } = mounted();
+    await using other = await dfsMount(cont);
+    await Promise.all([dfs.writeFile('/log', ''), dfs.writeFile('/rewritten', 'old')]);
+    const [log, appender] = [await dfs.open('/log'), await other.open('/log', { access: 'w' })];
+    const [rewritten, late] = [await dfs.open('/rewritten', { access: 'rw' }), await other.open('/rewritten', { access: 'w' })];
+    const created = await dfs.open('/created', { access: 'rw', create: true });
+    await appender.write(Buffer.from('line'), 0);
+    expect(await log.read(Buffer.alloc(10), 0)).toBe(4);
+    await Promise.all([other.rename('/log', '/log.1'), other.rename('/created', '/created.1'), other.remove('/rewritten')]);
+    await late.write(Buffer.from('!'), 50);
+    while ((await rewritten.array.life()).punched !== 0n) await setTimeout(1000);
+    expect([await log.size(), await created.size()]).toEqual([4n, 0n]);
+    await expect(rewritten.read(Buffer.alloc(10), 0)).rejects.toMatchObject({ code: 'ESTALE' });
+  }, 240_000);
+
   it('asks for no removal at the end or in a hole of a file that exists', async () => {
     const { dfs } = mounted();
     await using file = await dfs.open('/with hole', { access: 'rw', create: true });

@@ -73,7 +73,6 @@ export class DfsFile extends DfsHandle {
     this.reader = new FileReader(fs, {
       path: place.path,
       array: this.array,
-      isReadOnly: access === 'r',
       isKnownToExist: () => this.isKnownToExist(),
     });
   }
@@ -98,6 +97,7 @@ export class DfsFile extends DfsHandle {
   async writex(data: Uint8Array, ranges: readonly FileRange[], options?: OpOptions): Promise<void> {
     this.requireWriteOf(data);
     await dfsCall('write', this.path, () => this.array.write(this.ranges('write', ranges), data, options));
+    this.reader.written();
     this.fs.metrics?.transferred('WRITE', data.length);
   }
 
@@ -120,7 +120,7 @@ export class DfsFile extends DfsHandle {
       const into = Buffer.alloc(Math.max(0, Number(await this.array.getSize(options)) - offset));
       const range = this.range('read', offset, BigInt(into.length));
       const { bytesRead } = into.length === 0 ? { bytesRead: 0 } : await this.array.read(range, into, options);
-      return { value: into.subarray(0, bytesRead), isComplete: false };
+      return { value: into.subarray(0, bytesRead), isComplete: false, hasData: bytesRead > 0 };
     });
     this.fs.metrics?.count('GETSIZE');
     if (content.length > 0) this.fs.metrics?.transferred('READ', content.length);
@@ -154,6 +154,7 @@ export class DfsFile extends DfsHandle {
     this.requireWriteOf(data);
     const range = this.range('write', offset, BigInt(data.length));
     if (data.length > 0) await dfsCall('write', this.path, () => this.array.write(range, data));
+    this.reader.written();
     this.fs.metrics?.transferred('WRITE', data.length);
   }
 
@@ -171,12 +172,16 @@ export class DfsFile extends DfsHandle {
         return idx;
       }),
     );
+    this.reader.written();
     this.fs.metrics?.transferred('WRITE', data.length);
     return offset;
   }
 
   async size(): Promise<bigint> {
-    const size = await this.readContent('stat', async (options) => ({ value: await this.array.getSize(options), isComplete: false }));
+    const size = await this.readContent('stat', async (options) => {
+      const value = await this.array.getSize(options);
+      return { value, isComplete: false, hasData: value > 0n };
+    });
     this.fs.metrics?.count('GETSIZE');
     return size;
   }
@@ -275,7 +280,7 @@ export class DfsFile extends DfsHandle {
       found.hasHoles = false;
       const holes = (): void => void (found.hasHoles = true);
       const { bytesRead } = await this.array.read(ranges, into, tx ? { tx, onHoles: holes } : { unlessDestroyed, onHoles: holes });
-      return { value: bytesRead, isComplete: bytesRead === into.length && !(found.hasHoles as boolean) };
+      return { value: bytesRead, isComplete: bytesRead === into.length && !(found.hasHoles as boolean), hasData: bytesRead > 0 };
     });
     if (found.hasHoles) onHoles?.();
     this.fs.metrics?.transferred('READ', length);
@@ -295,6 +300,7 @@ export class DfsFile extends DfsHandle {
     const { generation: signal } = this;
     try {
       await dfsCall(syscall, this.path, () => run(signal ? { signal } : {}));
+      this.reader.written();
     } catch (error) {
       this.requireWrite(syscall);
       throw error;

@@ -13,12 +13,11 @@ const READS_MAX = 4;
 export type ContentRead<T> = (options: {
   readonly tx?: Tx;
   readonly unlessDestroyed?: boolean;
-}) => Promise<{ value: T; isComplete: boolean }>;
+}) => Promise<{ value: T; isComplete: boolean; hasData: boolean }>;
 
 export interface ReadFile {
   readonly path: string;
   readonly array: ArrayObject;
-  readonly isReadOnly: boolean;
   /** Its entry is found, or this client keeps it open without one. */
   isKnownToExist(): Promise<boolean>;
 }
@@ -39,6 +38,10 @@ export class FileReader {
   private seenMs = performance.now();
   /** False if its inode comes from another process, which may have read it long ago. */
   private isSeen = true;
+  /** This handle has created it, and has neither written nor found data since. */
+  private isEmpty = false;
+  /** A write of this handle that ended then may have been the first to the object, and no removal was aggregated before it. */
+  private firstWriteMs: number | undefined;
 
   constructor(
     private readonly fs: FileSystem,
@@ -50,6 +53,7 @@ export class FileReader {
     for (let reads = 1; ; reads++) {
       const { survivedPunch } = this;
       const unlessDestroyed = !this.hasMetPunch && !fs.isSnapshot;
+      const beganMs = performance.now();
       let found;
       try {
         found = await read({ unlessDestroyed });
@@ -58,10 +62,12 @@ export class FileReader {
         this.hasMetPunch = true;
         continue;
       }
+      if (found.hasData) this.isEmpty = false;
       if (found.isComplete || fs.isSnapshot) return found.value;
       const removal = unlessDestroyed ? undefined : await this.removal();
       if (removal !== undefined) return (await this.before(removal, syscall, (tx) => read({ tx }))).value;
       if (!this.isSeen || performance.now() - this.seenMs > PUNCH_KEPT_MS) await this.confirm(syscall);
+      else this.seenMs = Math.max(this.seenMs, beganMs);
       // A rollback can bring a removed file back after a read has found no data, and before it asks why.
       if (this.survivedPunch === survivedPunch || reads >= READS_MAX) return found.value;
     }
@@ -74,6 +80,16 @@ export class FileReader {
         throw isDaosError(error, 'EP_OLD') ? this.stale(syscall, error) : error;
       }),
     );
+  }
+
+  created(): void {
+    this.isEmpty = true;
+  }
+
+  written(): void {
+    const nowMs = performance.now();
+    if (this.isEmpty || nowMs - this.seenMs <= PUNCH_KEPT_MS) this.firstWriteMs ??= nowMs;
+    this.isEmpty = false;
   }
 
   /** The handle was imported. */
@@ -94,15 +110,15 @@ export class FileReader {
     return undefined;
   }
 
-  /** Without its entry, it counts as renamed if it has data, and that has not all been written since it was last seen. */
+  /** Without its entry, it counts as renamed if it is still empty, or has data that has not all been written since it was last seen. */
   private async confirm(syscall: string): Promise<void> {
-    const { array, isReadOnly } = this.file;
+    const { array } = this.file;
     const beganMs = performance.now();
     if (!(await this.file.isKnownToExist())) {
-      const seenAt = unixNsToHlc(nowNs() - BigInt(Math.round((performance.now() - this.seenMs) * 1e6)));
+      const ageMs = performance.now() - Math.max(this.seenMs, this.firstWriteMs ?? 0);
+      const seenAt = unixNsToHlc(nowNs() - BigInt(Math.round(ageMs * 1e6)));
       const [size, { born, punched }] = await Promise.all([array.getSize(), objectLife(array.life())]);
-      // A handle that writes may have put the first data there itself.
-      if (size === 0n || (isReadOnly && born > seenAt && born !== punched)) throw this.stale(syscall);
+      if (size === 0n ? !this.isEmpty : born > seenAt && born !== punched) throw this.stale(syscall);
     }
     [this.isSeen, this.seenMs] = [true, beganMs];
   }

@@ -124,7 +124,9 @@ export async function createFile(fs: FileSystem, spot: Spot, options: OpenOption
   try {
     const { inode } = await createEntry(fs, spot, 'open', await blueprintOf(fs, spot, 'open', S_IFREG, options));
     fs.metrics?.count('CREATE');
-    return new DfsFile(fs, spot, inode, access);
+    const file = new DfsFile(fs, spot, inode, access);
+    file.reader.created();
+    return file;
   } catch (error) {
     if (options.exclusive || !(error instanceof NameTaken)) throw error;
     return error.found;
