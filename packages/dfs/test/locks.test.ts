@@ -90,6 +90,15 @@ describe('locks of several programs', () => {
     expect([await second.find(oid, byte(0n)), await second.find(oid, byte(1n))]).toMatchObject([undefined, { owner: 'x', start: 1n }]);
   });
 
+  it('refuse a request that must not wait while their holder does not say whether it has closed the file', async () => {
+    let answer = (): void => undefined;
+    await first.tryLock(oid, { ...whole('x'), handle: 'file' });
+    await second.tryLock(oid, whole('y'));
+    await first.markClosing(oid, 'file', () => new Promise((resolve) => (answer = resolve)));
+    expect(await second.tryLock(oid, whole('y'))).toMatchObject({ owner: 'x', closing: {} });
+    answer();
+  }, 20_000);
+
   it('cost nothing as long as one program alone locks the file', async () => {
     await first.tryLock(oid, whole('x'));
     container.calls = [];

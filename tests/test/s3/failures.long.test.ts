@@ -1,5 +1,5 @@
 import { once } from 'node:events';
-import { readFile, writeFile } from 'node:fs/promises';
+import { open, readFile, writeFile } from 'node:fs/promises';
 import type { IncomingMessage } from 'node:http';
 import { join } from 'node:path';
 import { buffer } from 'node:stream/consumers';
@@ -27,6 +27,22 @@ describe('with two gateways', () => {
   afterAll(async () => {
     await Promise.all([first.stop(), second.stop()]);
     await temp.remove();
+  });
+
+  (mountObstacle() === undefined ? it : it.skip)('an open file on a mount has no links once S3 keeps it as an old version', async () => {
+    await first.send('PUT /versioned');
+    await first.send('PUT /versioned?versioning', { body: '<VersioningConfiguration><Status>Enabled</Status></VersioningConfiguration>' });
+    await first.send('PUT /versioned/lock', { body: 'old' });
+    const directory = join(temp.work, 'versioned');
+    const dfuse = await mountAt(temp, directory, ['tank', 'versioned']);
+    try {
+      await using file = await open(join(directory, 'lock'));
+      await first.send('DELETE /versioned/lock');
+      expect([(await file.stat()).nlink, await file.readFile('utf8')]).toEqual([0, 'old']);
+    } finally {
+      dfuse.kill('SIGINT');
+      await ended(dfuse);
+    }
   });
 
   (mountObstacle() === undefined ? it : it.skip)(

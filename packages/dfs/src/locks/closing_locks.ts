@@ -6,6 +6,8 @@ import type { Lock } from './lock_list.js';
 /** Usually the close was the last one, and the lock is gone before its record is watched. */
 const WATCH_AFTER_MS = 20;
 const RETRY_MS = 1000;
+/** A request that must not wait is refused if the holder is silent for this long. That is safe: the lock is still recorded. */
+const ANSWER_WAIT_MS = 1500;
 
 /** The lock records of a container, as one session uses them. */
 export interface LockRecords {
@@ -69,10 +71,10 @@ export class ClosingLocks {
       return update(locks, isMarked, (closing) => ({ ...closing, asked }));
     });
     const isPending = (lock: Lock): boolean => isMarked(lock) && countsOf(lock).asked >= asked && countsOf(lock).answered < asked;
-    for (;;) {
+    for (const endMs = performance.now() + ANSWER_WAIT_MS; performance.now() < endMs;) {
       const changed = records.watch(oid);
       if (!(await records.change(oid, (locks) => locks.find(isPending) ?? locks))) return;
-      await changed();
+      await Promise.race([changed(), pause(Math.max(0, endMs - performance.now()))]);
     }
   }
 

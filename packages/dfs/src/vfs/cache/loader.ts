@@ -172,9 +172,12 @@ export class Loader {
     let isOrphan = absence?.isOrphan ?? false;
     if (!life.isPunched && searches && !absence?.isSearched) {
       isOrphan = !node.directory && (await this.store.isOrphan(node.oid));
-      if (!isOrphan && (await this.search(node, (oid) => objectIdEquals(oid, node.oid))) === 'found') return;
+      const search = isOrphan ? undefined : await this.search(node, (oid) => objectIdEquals(oid, node.oid));
+      if (search === 'found') return;
       // It may have been freed meanwhile.
       if (!isOrphan) life = await readLife();
+      // S3 has moved it into the history of its key.
+      isOrphan ||= search === 'absent' && !node.directory;
     }
     if (!isAway()) return;
     const { born, punched, isPunched } = life;
@@ -246,7 +249,7 @@ export class Loader {
     [holder.completeAt, holder.misses] = [at, 0];
   }
 
-  private async search(node: Node, isWanted: (oid: ObjectId) => boolean): Promise<'found' | 'missing'> {
+  private async search(node: Node, isWanted: (oid: ObjectId) => boolean): Promise<'found' | 'absent' | 'unknown'> {
     const starts = new Set<Node>();
     for (let at = node.home.holder.owner; at && !starts.has(at); at = at.home.holder.owner) starts.add(at);
     const seen = new Set<string>();
@@ -265,9 +268,9 @@ export class Loader {
           return found !== undefined || (left -= entries.length + 1) <= 0;
         },
       });
-      if (hasEnded) return names.length > 0 ? this.walk(start, names) : 'missing';
+      if (hasEnded) return names.length > 0 ? this.walk(start, names) : 'unknown';
     }
-    return 'missing';
+    return 'absent';
   }
 
   /** Lists the intact entries of a directory, and leaves the cache as it is. */

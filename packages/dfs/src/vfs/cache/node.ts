@@ -62,7 +62,7 @@ export type NodeState = 'linked' | 'orphan' | 'freed';
 /** What is known of an inode that is no longer where it was: another client has renamed or removed it. */
 export interface Absence {
   readonly isRemoved: boolean;
-  /** It has no link, but another client has it open and keeps its object. */
+  /** It has no link, but its object stays: another client has it open, or S3 keeps it as an old version. */
   readonly isOrphan: boolean;
   /** Of a removed file that can still be read: the epoch of the removal, and the size before it. */
   readonly past: { readonly epoch: Epoch; readonly size: bigint } | undefined;
