@@ -20,6 +20,7 @@ import { Paths } from './paths.js';
 import { Publisher, type Condition, type Publication } from './publish.js';
 import { VersionReader } from './reader.js';
 import { Remover } from './removal.js';
+import { Renamer, type RenameRequest } from './rename.js';
 import { stage, type Staged } from './unnamed.js';
 import type { Part, Upload } from './upload_records.js';
 import { Uploads, type PartSource } from './uploads.js';
@@ -219,6 +220,11 @@ export class Keyspace {
       }
     });
     return this.remover.removeFiles(removals);
+  }
+
+  /** Atomic, and never replaces anything. False when the source does not exist. EXDEV when it has to be copied and deleted instead. */
+  rename(user: User, request: RenameRequest): Promise<boolean> {
+    return new Renamer(this.fs, this.paths, this.publisher, this.remover).rename(user, request);
   }
 
   async list(user: User, request: ListRequest): Promise<ListResult> {

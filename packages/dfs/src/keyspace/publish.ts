@@ -242,7 +242,7 @@ export class Publisher {
     return [top, ...below];
   }
 
-  private async createParents(
+  async createParents(
     walk: Walk,
     change: Change,
     { directory, above, missing }: Reached,

@@ -93,7 +93,8 @@ function isSameName(a: Spot, b: Spot): boolean {
   return objectIdEquals(a.folder.oid, b.folder.oid) && a.name.equals(b.name);
 }
 
-async function changedNow({ tx, fs }: Change, entry: WholeEntry): Promise<WholeEntry> {
+/** The entry of a move, with its new change time. */
+export async function changedNow({ tx, fs }: Change, entry: WholeEntry): Promise<WholeEntry> {
   const ctimeNs = nowNs();
   if (isReference(entry.inode)) await entryChange(tx, fs.shared, sharedName(entry.inode.oid), { ctimeNs });
   return { ...entry, inode: { ...entry.inode, ctimeNs } };
