@@ -11,6 +11,7 @@ const STATUS = {
   BucketAlreadyExists: 409,
   BucketAlreadyOwnedByYou: 409,
   BucketNotEmpty: 409,
+  CopyRequired: 409,
   EntityTooLarge: 400,
   EntityTooSmall: 400,
   IllegalVersioningConfigurationException: 400,

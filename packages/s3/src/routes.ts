@@ -1,7 +1,9 @@
 // The supported operations. A request with any other method, subresource or feature header gets 501 before it has any effect.
 import type { Action } from './access/actions.js';
 import { notImplemented } from './errors.js';
+import { getArchive } from './extensions/archive.js';
 import * as ownKeys from './extensions/own_keys.js';
+import { rename } from './extensions/rename.js';
 import * as snapshots from './extensions/snapshots.js';
 import type { Exchange } from './http/exchange.js';
 import { checkDistinct } from './http/target.js';
@@ -106,6 +108,8 @@ const EXTENSIONS: readonly Route[] = [
     'PUT /bucket/key?daos-snapshot',
     as('PutObject', snapshots.restoreSnapshotObject, ['GetObject', 'GetObjectVersion']),
   ),
+  route('Rename', 'POST /bucket/key?daos-rename', as('PutObject', rename)),
+  route('GetZip', 'GET /bucket?daos-zip', as('ListBucket', getArchive), ['prefix', 'names', 'dry-run']),
   route('ListKeys', 'GET /?daos-keys', ownKeys.listKeys),
   route('CreateKey', 'POST /?daos-keys', ownKeys.createKey),
   route('RevokeKey', 'DELETE /?daos-keys', ownKeys.revokeKey, ['id']),
