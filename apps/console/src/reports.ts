@@ -27,6 +27,8 @@ export interface DiskReport {
 export interface GatewayReport {
   /** Undefined when it has never started. */
   readonly url: string | undefined;
+  /** Of its page for files, if it serves that. */
+  readonly webUrl?: string | undefined;
   readonly isServing: boolean;
 }
 

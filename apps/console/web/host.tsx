@@ -68,7 +68,7 @@ function Disk({ path, state, usage }: DiskReport): ReactNode {
   );
 }
 
-function Gateway({ url, isServing }: GatewayReport): ReactNode {
+function Gateway({ url, webUrl, isServing }: GatewayReport): ReactNode {
   return (
     <>
       {isServing ? <Badge tone="good" label="Serving buckets" /> : <Badge tone="bad" label="Not serving" />}
@@ -77,6 +77,16 @@ function Gateway({ url, isServing }: GatewayReport): ReactNode {
         <dd>
           <code>{url ?? '–'}</code>
         </dd>
+        {webUrl !== undefined && (
+          <>
+            <dt>Files in a browser</dt>
+            <dd>
+              <a href={webUrl} target="_blank" rel="noreferrer">
+                {webUrl}
+              </a>
+            </dd>
+          </>
+        )}
       </dl>
     </>
   );

@@ -186,7 +186,7 @@ describe('daos_local', () => {
     const report = async (): Promise<string> => (await fetch(`${url}api/host`, { headers: { authorization: `Bearer ${token}` } })).text();
     expect(JSON.parse(await report())).toMatchObject({
       disks: [{ path: join(cwd, '.daos/storage'), state: 'ok', usage: { totalBytes: expect.any(Number) } }],
-      gateway: { url: addresses['s3'], isServing: true },
+      gateway: { url: addresses['s3'], webUrl: addresses['files'], isServing: true },
       problems: [],
     });
     process.kill(processes.find(({ name }) => name === 'daos_s3')!.pid, 'SIGSTOP');

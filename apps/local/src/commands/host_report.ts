@@ -37,13 +37,14 @@ export async function hostReport(folder: SystemFolder, gateway: LocalGateway | '
   } else if (typeof gateway === 'object' && gateway.warning !== undefined) {
     problems.push({ text: gateway.warning, command: `grep 'lifecycle rules' ${shellWord(join(folder.logDir, 'daos_s3.out'))}` });
   }
+  const started = gateway === 'failed' ? undefined : gateway;
   return {
     disks: disks.map(({ path, state, free_bytes: free, total_bytes: total }) => ({
       path,
       state,
       usage: free === null || total === null ? undefined : { usedBytes: total - free, totalBytes: total },
     })),
-    gateway: gateway && { url: gateway === 'failed' ? undefined : gateway.url, isServing: failure === undefined },
+    gateway: gateway && { url: started?.url, webUrl: started?.webUrl, isServing: failure === undefined },
     problems,
   };
 }
