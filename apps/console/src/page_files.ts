@@ -24,9 +24,11 @@ export interface PageFile {
   readonly body: string;
 }
 
-/** `assets` is the output of `scripts/build_web.mjs`, and `path` that of a URL. */
-export function pageFile(assets: ReadonlyMap<string, string>, path: string): PageFile | undefined {
+/** `assets` is the output of `scripts/build_web.mjs`, and `path` that of a URL. `directives` extend the content security policy. */
+export function pageFile(assets: ReadonlyMap<string, string>, path: string, directives: readonly string[] = []): PageFile | undefined {
   const name = path === '/' ? '/index.html' : path;
   const [body, type = 'text/plain'] = [assets.get(name), CONTENT_TYPES[extname(name)]];
-  return body === undefined ? undefined : { body, headers: { ...PAGE_HEADERS, 'content-type': `${type}; charset=utf-8` } };
+  const policy = [PAGE_HEADERS['content-security-policy'], ...directives].join('; ');
+  const headers = { ...PAGE_HEADERS, 'content-security-policy': policy, 'content-type': `${type}; charset=utf-8` };
+  return body === undefined ? undefined : { body, headers };
 }

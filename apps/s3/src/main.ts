@@ -19,6 +19,8 @@ const log = getLogger('s3');
 
 /** After the drain. If the system is down by then, the agent closes the handles later. */
 const CLOSE_TIMEOUT_MS = 5000;
+/** The page gives a PDF file to the browser's viewer as a blob. */
+const PAGE_DIRECTIVES = ['frame-src blob:'];
 
 async function run(flags: GatewayFlags): Promise<void> {
   const hasWorkers = flags.workers > 1 && cluster.isPrimary;
@@ -52,7 +54,7 @@ async function startGateway(flags: GatewayFlags): Promise<Service> {
   const domains = [...(flags.domain ?? []), 'localhost'];
   const gateway = await Gateway.start({
     ...{ pool, ...flags.listen, tls, domains, accessLog },
-    web: flags.web && { ...flags.web, fileAt: async (path) => pageFile((await import('#assets')).ASSETS, path) },
+    web: flags.web && { ...flags.web, fileAt: async (path) => pageFile((await import('#assets')).ASSETS, path, PAGE_DIRECTIVES) },
     idleTimeoutMs: flags.idleTimeout * 1000,
     allowsAnonymous: flags.allowAnonymous,
     ignoresPublicAcls: flags.ignorePublicAcls,

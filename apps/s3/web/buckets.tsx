@@ -1,6 +1,8 @@
 import { useState, type ReactNode } from 'react';
 
 import { Failure, FormDialog, Glyph, View, formatDate } from './controls';
+import { DeleteBucketDialog } from './dialogs/delete';
+import { SizeDialog } from './dialogs/size';
 import { hrefOf } from './route';
 import { listBuckets, setVersioning } from './s3/buckets';
 import { useSession } from './session';
@@ -9,7 +11,10 @@ import { useLoad } from './use_load';
 export function Buckets(): ReactNode {
   const { client, account } = useSession();
   const [isCreating, setCreating] = useState(false);
-  const { value: buckets, error } = useLoad((signal) => listBuckets(client, signal), 'buckets');
+  const [measured, setMeasured] = useState<{ readonly bucket: string; readonly prefix: string }>();
+  const [deleted, setDeleted] = useState<string>();
+  const [revision, setRevision] = useState(0);
+  const { value: buckets, error } = useLoad((signal) => listBuckets(client, signal), 'buckets', revision);
   const { scopes, isReadOnly } = account.key;
   // A key that is limited to prefixes cannot list the root.
   const prefixesOf = (bucket: string): string[] =>
@@ -39,6 +44,7 @@ export function Buckets(): ReactNode {
             <tr>
               <th>Name</th>
               <th className="date">Created</th>
+              <td />
             </tr>
           </thead>
           <tbody>
@@ -52,6 +58,16 @@ export function Buckets(): ReactNode {
                     </a>
                   </td>
                   <td className="date muted">{formatDate(createdMs)}</td>
+                  <td className="number commands">
+                    <button type="button" aria-label={`Size of ${name}/${prefix}`} onClick={() => setMeasured({ bucket: name, prefix })}>
+                      Size
+                    </button>
+                    {!isReadOnly && prefix === '' && (
+                      <button type="button" className="bad toned" aria-label={`Delete bucket ${name}`} onClick={() => setDeleted(name)}>
+                        Delete
+                      </button>
+                    )}
+                  </td>
                 </tr>
               )),
             )}
@@ -60,6 +76,10 @@ export function Buckets(): ReactNode {
         <Failure error={error} />
         {!error && !buckets?.length && <p className="empty muted">{buckets ? 'This key has access to no bucket.' : 'Loading…'}</p>}
       </div>
+      {measured && <SizeDialog {...measured} onClose={() => setMeasured(undefined)} />}
+      {deleted !== undefined && (
+        <DeleteBucketDialog bucket={deleted} onChange={() => setRevision(revision + 1)} onClose={() => setDeleted(undefined)} />
+      )}
       {isCreating && (
         <FormDialog title="New bucket" verb="Create" onSubmit={create} onClose={() => setCreating(false)}>
           <label>

@@ -1,6 +1,9 @@
 import { Icon } from '@daos/console-app/web/widgets';
 import { useEffect, useId, useLayoutEffect, useRef, useState, type ReactNode } from 'react';
 
+import type { Work } from './s3/work';
+import { useWork, type usePages } from './use_load';
+
 const DATE_TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'short', hourCycle: 'h23' });
 const EXACT_TIME = new Intl.DateTimeFormat('en', { dateStyle: 'medium', timeStyle: 'medium', hourCycle: 'h23' });
 
@@ -31,6 +34,48 @@ export function Failure({ error }: { readonly error: unknown }): ReactNode {
       <Icon tone="bad" />
       {messageOf(error)}
     </p>
+  );
+}
+
+interface PagedListProps extends Omit<ReturnType<typeof usePages>, 'items'> {
+  readonly title: string;
+  readonly isEmpty: boolean;
+  readonly emptyText: string;
+  readonly moreText: string;
+  readonly children: ReactNode;
+}
+
+export function PagedList({ title, isEmpty, emptyText, moreText, error, isLoading, more, children }: PagedListProps): ReactNode {
+  return (
+    <section className="history" aria-label={title} aria-busy={isLoading}>
+      <h3>{title}</h3>
+      <ul>{children}</ul>
+      <Failure error={error} />
+      {(isLoading || (isEmpty && !error)) && <p className="muted">{isLoading ? 'Loading…' : emptyText}</p>}
+      {more && (
+        <button type="button" className="link" onClick={more}>
+          {moreText}
+        </button>
+      )}
+    </section>
+  );
+}
+
+/** How far long work is. Without a text it shows nothing. */
+export function Progress({ text, onCancel }: { readonly text: string | undefined; readonly onCancel?: () => void }): ReactNode {
+  if (text === undefined) return null;
+  return (
+    <div className="toolbar">
+      <progress aria-label="Working" />
+      <span className="muted" role="status">
+        {text}
+      </span>
+      {onCancel && (
+        <button type="button" onClick={onCancel}>
+          Cancel
+        </button>
+      )}
+    </div>
   );
 }
 
@@ -73,23 +118,39 @@ interface FormDialogProps extends DialogProps {
   /** The label of the button that submits it. */
   readonly verb: string;
   readonly isDangerous?: boolean;
-  /** The dialog closes when it resolves, and shows why it has rejected. Closing the dialog aborts the signal. */
-  readonly onSubmit: (form: FormData, signal: AbortSignal) => Promise<void> | void;
+  /** A button beside that one. */
+  readonly alternative?: ReactNode;
+  /** The dialog shows the text that it returns, or else closes. It shows why it has rejected. Closing the dialog cancels the work. */
+  readonly onSubmit: (form: FormData, work: Work) => Promise<string | void> | void;
 }
 
-export function FormDialog({ title, verb, isDangerous, onSubmit, onClose, children }: FormDialogProps): ReactNode {
-  const [controller] = useState(() => new AbortController());
-  const [{ isBusy, error }, setState] = useState<{ readonly isBusy: boolean; readonly error?: unknown }>({ isBusy: false });
-  useEffect(() => () => controller.abort(), [controller]);
+export function FormDialog({ title, verb, isDangerous, alternative, onSubmit, onClose, children }: FormDialogProps): ReactNode {
+  const { work, progress } = useWork();
+  const [{ isBusy, error, result }, setState] = useState<{ readonly isBusy: boolean; readonly error?: unknown; readonly result?: string }>({
+    isBusy: false,
+  });
   const submit = async (form: HTMLFormElement): Promise<void> => {
     setState({ isBusy: true });
     try {
-      await onSubmit(new FormData(form), controller.signal);
-      if (!controller.signal.aborted) onClose();
+      const text = await onSubmit(new FormData(form), work);
+      if (typeof text === 'string') setState({ isBusy: false, result: text });
+      else if (!work.signal.aborted) onClose();
     } catch (failure) {
       setState({ isBusy: false, error: failure });
     }
   };
+  if (result !== undefined) {
+    return (
+      <Dialog title={title.replace(/\?$/, '')} onClose={onClose}>
+        <p role="status">{result}</p>
+        <div className="actions end">
+          <button type="button" className="primary busy" onClick={onClose} autoFocus>
+            Done
+          </button>
+        </div>
+      </Dialog>
+    );
+  }
   return (
     <Dialog title={title} onClose={onClose}>
       <form
@@ -99,11 +160,13 @@ export function FormDialog({ title, verb, isDangerous, onSubmit, onClose, childr
         }}
       >
         {children}
+        <Progress text={isBusy ? progress : undefined} />
         <Failure error={error} />
         <div className="actions end">
           <button type="button" onClick={onClose}>
             Cancel
           </button>
+          {alternative}
           <button type="submit" className={isDangerous ? 'primary bad' : 'primary busy'} aria-disabled={isBusy}>
             {isBusy ? `${verb}…` : verb}
           </button>

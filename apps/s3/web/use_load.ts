@@ -1,8 +1,30 @@
-import { useEffect, useState } from 'react';
+import { useEffect, useMemo, useState } from 'react';
+
+import type { Work } from './s3/work';
 
 interface Loaded<T> {
   readonly value?: T;
   readonly error?: unknown;
+}
+
+export interface Running {
+  readonly work: Work;
+  /** What it has last reported. */
+  readonly progress: string | undefined;
+  readonly cancel: () => void;
+}
+
+/** The work of a component. It is canceled when the component goes, and replaced when `name` changes. */
+export function useWork(name = ''): Running {
+  const [reported, setReported] = useState<{ readonly work: Work; readonly progress: string }>();
+  const { work, cancel } = useMemo(() => {
+    const controller = new AbortController();
+    const { signal } = controller;
+    const own: Work = { signal, report: (progress) => void (signal.aborted || setReported({ work: own, progress })) };
+    return { work: own, cancel: () => controller.abort() };
+  }, [name]);
+  useEffect(() => cancel, [cancel]);
+  return { work, cancel, progress: reported?.work === work ? reported.progress : undefined };
 }
 
 /**
@@ -10,22 +32,24 @@ interface Loaded<T> {
  * that of the next revision has arrived.
  */
 export function useLoad<T>(
-  load: (signal: AbortSignal) => Promise<T>,
+  load: (signal: AbortSignal, work: Work) => Promise<T>,
   subject: unknown,
   revision = 0,
-): Loaded<T> & { readonly isLoading: boolean } {
+): Loaded<T> & Running & { readonly isLoading: boolean } {
   const name = JSON.stringify(subject);
-  const [result, setResult] = useState<Loaded<T> & { readonly name: string; readonly revision: number }>();
+  const running = useWork(`${revision} ${name}`);
+  const { work } = running;
+  const [result, setResult] = useState<Loaded<T> & { readonly name: string; readonly work: Work }>();
   useEffect(() => {
-    const controller = new AbortController();
-    const settle = (loaded: Loaded<T>): void => void (controller.signal.aborted || setResult({ ...loaded, name, revision }));
-    load(controller.signal).then(
+    let isWanted = true;
+    const settle = (loaded: Loaded<T>): void => void (isWanted && setResult({ ...loaded, name, work }));
+    load(work.signal, work).then(
       (value) => settle({ value }),
-      (error: unknown) => settle({ error }),
+      (error: unknown) => settle({ error: work.signal.aborted ? 'Canceled.' : error }),
     );
-    return () => controller.abort();
-  }, [name, revision]);
-  return result?.name === name ? { ...result, isLoading: result.revision !== revision } : { isLoading: true };
+    return () => void (isWanted = false);
+  }, [work]);
+  return result?.name === name ? { ...result, ...running, isLoading: result.work !== work } : { ...running, isLoading: true };
 }
 
 /** Like `useLoad`, for a list that grows by one page at each call of `more`. */

@@ -68,6 +68,11 @@ export class FilesPage {
     await this.page.goto(`${this.url}#${fragment}`);
   }
 
+  async search(text: string): Promise<void> {
+    await this.page.getByLabel('Search names').fill(text);
+    await this.page.keyboard.press('Enter');
+  }
+
   /** Waits until the listing has exactly these names. */
   async shows(...expected: string[]): Promise<void> {
     const names = `[...document.querySelectorAll('[aria-label=Files][aria-busy=false] bdi')].map((name) => name.textContent)`;

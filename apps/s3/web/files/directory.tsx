@@ -1,6 +1,8 @@
 import { useEffect, useRef, useState, useSyncExternalStore, type ReactNode } from 'react';
 
 import { FormDialog, View, formatExactDate } from '../controls';
+import { SizeDialog } from '../dialogs/size';
+import { UnfinishedDialog } from '../dialogs/unfinished';
 import { BUCKETS_HREF, hrefOf } from '../route';
 import { listSnapshots } from '../s3/buckets';
 import { WITH_DELETED, directoryOf, snapshotOf, type Place } from '../s3/listing';
@@ -18,7 +20,12 @@ export function Directory({ place }: { readonly place: Place }): ReactNode {
   const { bucket, prefix, view } = place;
   const directory = directoryOf(prefix);
   const [changes, setChanges] = useState(0);
-  const [isCreating, setCreating] = useState(false);
+  const [dialog, setDialog] = useState<'create' | 'size' | 'uploads'>();
+  // A search ends when the user leaves its directory.
+  const [searched, setSearched] = useState({ directory, text: '' });
+  if (searched.directory !== directory) setSearched({ directory, text: '' });
+  const search = searched.directory === directory ? searched.text : '';
+  const onClose = (): void => setDialog(undefined);
   const revision = changes + useSyncExternalStore(uploader.subscribe, () => uploader.endedCount);
   const onChange = (): void => setChanges((count) => count + 1);
   // A key that may not see snapshots just has none to choose from.
@@ -33,10 +40,19 @@ export function Directory({ place }: { readonly place: Place }): ReactNode {
     <View title={`${bucket}/${directory}`}>
       <div className="toolbar">
         <Path place={place} />
-        <Versioning bucket={bucket} />
+        <div className="actions">
+          <Versioning bucket={bucket} />
+          <button type="button" onClick={() => setDialog('size')}>
+            Size
+          </button>
+          <button type="button" onClick={() => setDialog('uploads')}>
+            Unfinished uploads
+          </button>
+        </div>
       </div>
       <div className="toolbar">
         <Filter place={place} />
+        <Search key={directory} onSearch={(text) => setSearched({ directory, text })} />
         <select aria-label="Show" value={view} onChange={({ target }) => location.replace(hrefOf({ ...place, view: target.value }))}>
           <option value="">Current files</option>
           <option value={WITH_DELETED}>Current and deleted files</option>
@@ -57,7 +73,7 @@ export function Directory({ place }: { readonly place: Place }): ReactNode {
           </button>
           {isWritable && (
             <>
-              <button type="button" onClick={() => setCreating(true)}>
+              <button type="button" onClick={() => setDialog('create')}>
                 New directory
               </button>
               <UploadControls bucket={bucket} directory={directory} />
@@ -67,13 +83,23 @@ export function Directory({ place }: { readonly place: Place }): ReactNode {
       </div>
       {snapshotOf(place) !== undefined && (
         <p className="card notice busy">
-          These are the files {snapshot ? `as they were on ${formatExactDate(snapshot.createdMs)}` : 'of a snapshot'}. Open one to restore
-          it. <a href={hrefOf({ ...place, view: '' })}>Show the current files</a>
+          These are the files {snapshot ? `as they were on ${formatExactDate(snapshot.createdMs)}` : 'of a snapshot'}. Select files or
+          directories to restore them. <a href={hrefOf({ ...place, view: '' })}>Show the current files</a>
         </p>
       )}
-      <Entries key={hrefOf(place)} place={place} snapshots={snapshots} isWritable={isWritable} revision={revision} onChange={onChange} />
-      {isCreating && (
-        <FormDialog title="New directory" verb="Create" onSubmit={createDirectory} onClose={() => setCreating(false)}>
+      <Entries
+        key={JSON.stringify([place, search])}
+        place={place}
+        search={search}
+        snapshots={snapshots}
+        isWritable={isWritable}
+        revision={revision}
+        onChange={onChange}
+      />
+      {dialog === 'size' && <SizeDialog bucket={bucket} prefix={prefix} onClose={onClose} />}
+      {dialog === 'uploads' && <UnfinishedDialog bucket={bucket} prefix={prefix} onClose={onClose} />}
+      {dialog === 'create' && (
+        <FormDialog title="New directory" verb="Create" onSubmit={createDirectory} onClose={onClose}>
           <label>
             Name
             <input name="name" required autoComplete="off" />
@@ -106,6 +132,24 @@ function Path({ place }: { readonly place: Place }): ReactNode {
         ))}
       </ol>
     </nav>
+  );
+}
+
+/** A search reads all names below the directory, so it waits for Enter. */
+function Search({ onSearch }: { readonly onSearch: (text: string) => void }): ReactNode {
+  return (
+    <input
+      type="search"
+      className="filter"
+      aria-label="Search names"
+      placeholder="Search names"
+      title="Press Enter to find a part of a name, here and in all subdirectories"
+      enterKeyHint="search"
+      onKeyDown={({ key, currentTarget }) => key === 'Enter' && onSearch(currentTarget.value)}
+      onChange={({ target }) => target.value === '' && onSearch('')}
+      autoCapitalize="none"
+      spellCheck={false}
+    />
   );
 }
 

@@ -2,142 +2,178 @@ import { formatBytes, formatCount, plural } from '@daos/console-app/web/format';
 import { Badge } from '@daos/console-app/web/widgets';
 import { useState, type ReactNode } from 'react';
 
-import { Failure, Glyph, formatDate } from '../controls';
+import { Failure, Glyph, Progress, formatDate } from '../controls';
 import { hrefOf } from '../route';
 import type { Snapshot } from '../s3/buckets';
-import { directoryOf, listPage, nameOf, snapshotOf, type Entry, type Place } from '../s3/listing';
+import { directoryOf, isDirectory, snapshotOf, type Entry, type Place } from '../s3/listing';
+import type { Order } from '../s3/rows';
 import { useSession } from '../session';
-import { useLoad } from '../use_load';
-import { DeleteDialog, download } from './actions';
+import { CommandButtons, CommandDialog, type Command } from './commands';
+import { download } from './file_actions';
 import { FileDialog } from './file_dialog';
+import { useRows, type RowsView } from './use_rows';
 
 interface EntriesProps {
   readonly place: Place;
+  /** Empty for a listing. */
+  readonly search: string;
   readonly snapshots: readonly Snapshot[];
   readonly isWritable: boolean;
   readonly revision: number;
   readonly onChange: () => void;
 }
 
-/** One page of a listing at a time. */
-export function Entries({ place, snapshots, isWritable, revision, onChange }: EntriesProps): ReactNode {
+/** One page of a listing or a search at a time. */
+export function Entries({ place, search, snapshots, isWritable, revision, onChange }: EntriesProps): ReactNode {
   const { client } = useSession();
   const { bucket, prefix } = place;
-  const [cursors, setCursors] = useState<readonly string[]>([]);
+  const rows = useRows(place, search, revision);
+  const { entries = [], isLoading } = rows;
   const [marked, setMarked] = useState<readonly string[]>([]);
   const [opened, setOpened] = useState<string>();
-  const [deleted, setDeleted] = useState<readonly string[]>();
-  const { value: page, error, isLoading } = useLoad((signal) => listPage(client, place, cursors.at(-1), signal), cursors, revision);
-  const { entries = [], next } = page ?? {};
-  const selectable = entries.filter(({ isDeleted }) => !isDeleted).map(({ key }) => key);
-  const selected = selectable.filter((key) => marked.includes(key));
-  const turnTo = (others: readonly string[]): void => {
-    setCursors(others);
+  const [command, setCommand] = useState<Command>();
+  const selected = entries.filter(({ key }) => marked.includes(key));
+  // A row that leaves the page loses its mark, so that a later file of the same name does not inherit it.
+  if (selected.length < marked.length) setMarked(selected.map(({ key }) => key));
+  const onChanged = (): void => {
     setMarked([]);
+    onChange();
   };
-  const isPaged = cursors.length > 0 || next !== undefined;
+  const run = ({ verb, keys }: Command): void => {
+    const [key = ''] = keys;
+    if (verb === 'Download' && keys.length === 1 && !isDirectory(key)) download(client, { bucket, key, snapshot: snapshotOf(place) });
+    else setCommand({ verb, keys });
+  };
+  const directory = directoryOf(prefix);
+  const isWholeDirectory = search === '' && prefix === directory && entries.length > 0;
   return (
     <div className="card list">
       <div className="toolbar summary">
-        <span className="muted" role="status">
-          {!page
-            ? error
-              ? ''
-              : 'Loading…'
-            : selected.length > 0
-              ? `${formatCount(selected.length)} selected`
-              : isPaged
-                ? `Page ${formatCount(cursors.length + 1)}`
-                : plural(entries.length, 'item')}
-        </span>
-        {selected.length > 0 && (
-          <button type="button" className="bad toned" onClick={() => setDeleted(selected)}>
-            Delete
-          </button>
-        )}
-        {(isPaged || !page) && (
+        <Status rows={rows} isSearch={search !== ''} selectedCount={selected.length} />
+        <CommandButtons place={place} selected={selected} isWholeDirectory={isWholeDirectory} onCommand={run} />
+        {(rows.previous || rows.next || !rows.entries) && (
           <nav className="actions" aria-label="Pages">
-            <button type="button" aria-disabled={cursors.length === 0} onClick={() => turnTo(cursors.slice(0, -1))}>
+            <button type="button" aria-disabled={!rows.previous} onClick={rows.previous}>
               Previous
             </button>
-            <button type="button" aria-disabled={next === undefined} onClick={() => next !== undefined && turnTo([...cursors, next])}>
+            <button type="button" aria-disabled={!rows.next} onClick={rows.next}>
               Next
             </button>
           </nav>
         )}
       </div>
+      {rows.caveat !== undefined && <p className="muted note">{rows.caveat}</p>}
       <table aria-label="Files" aria-busy={isLoading}>
         <thead>
           <tr>
-            {isWritable && (
-              <th className="mark">
-                <input
-                  type="checkbox"
-                  aria-label="Select all"
-                  checked={selected.length > 0 && selected.length === selectable.length}
-                  onChange={({ target }) => setMarked(target.checked ? selectable : [])}
-                />
-              </th>
-            )}
-            <th>Name</th>
-            <th className="number size">Size</th>
-            <th className="date">Modified</th>
-            <td className="mark" />
+            <th className="mark">
+              <input
+                type="checkbox"
+                aria-label="Select all"
+                checked={selected.length > 0 && selected.length === entries.length}
+                onChange={({ target }) => setMarked(target.checked ? entries.map(({ key }) => key) : [])}
+              />
+            </th>
+            <Heading rows={rows} column="name" label="Name" />
+            <Heading rows={rows} column="size" label="Size" className="number size" />
+            <Heading rows={rows} column="modifiedMs" label="Modified" className="date" span={2} />
           </tr>
         </thead>
         <tbody>
           {entries.map((entry) => (
             <tr key={entry.key}>
-              {isWritable && (
-                <td className="mark">
-                  {!entry.isDeleted && (
-                    <input
-                      type="checkbox"
-                      aria-label={`Select ${nameOf(entry.key)}`}
-                      checked={marked.includes(entry.key)}
-                      onChange={({ target }) =>
-                        setMarked(target.checked ? [...marked, entry.key] : marked.filter((key) => key !== entry.key))
-                      }
-                    />
-                  )}
-                </td>
-              )}
-              <Cells place={place} entry={entry} onOpen={() => setOpened(entry.key)} />
+              <td className="mark">
+                <input
+                  type="checkbox"
+                  aria-label={`Select ${entry.key.slice(directory.length)}`}
+                  checked={marked.includes(entry.key)}
+                  onChange={({ target }) => setMarked(target.checked ? [...marked, entry.key] : marked.filter((key) => key !== entry.key))}
+                />
+              </td>
+              <Cells
+                place={place}
+                entry={entry}
+                onOpen={() => setOpened(entry.key)}
+                onDownload={() => run({ verb: 'Download', keys: [entry.key] })}
+              />
             </tr>
           ))}
         </tbody>
       </table>
-      <Failure error={error} />
-      {page && entries.length === 0 && next === undefined && (
-        <p className="empty muted">
-          {prefix !== directoryOf(prefix)
-            ? 'No name starts with this prefix.'
-            : isWritable
-              ? 'Nothing is here yet. Drop files or directories to upload them.'
-              : 'Nothing is here.'}
-        </p>
-      )}
+      <Failure error={rows.error} />
+      {rows.entries?.length === 0 && !rows.next && <p className="empty muted">{emptyTextOf(place, search, isWritable)}</p>}
       {opened !== undefined && (
         <FileDialog
           source={{ bucket, key: opened, snapshot: snapshotOf(place) }}
           snapshots={snapshots}
-          onChange={onChange}
+          onChange={onChanged}
           onClose={() => setOpened(undefined)}
         />
       )}
-      {deleted && <DeleteDialog bucket={bucket} keys={deleted} onChange={onChange} onClose={() => setDeleted(undefined)} />}
+      {command && <CommandDialog place={place} {...command} onChange={onChanged} onClose={() => setCommand(undefined)} />}
     </div>
   );
 }
 
-function Cells({ place, entry, onOpen }: { readonly place: Place; readonly entry: Entry; readonly onOpen: () => void }): ReactNode {
-  const { client } = useSession();
+function emptyTextOf({ prefix }: Place, search: string, isWritable: boolean): string {
+  if (search !== '') return 'No name that was searched contains this text.';
+  if (prefix !== directoryOf(prefix)) return 'No name starts with this prefix.';
+  return isWritable ? 'Nothing is here yet. Drop files or directories to upload them.' : 'Nothing is here.';
+}
+
+function Status({
+  rows,
+  isSearch,
+  selectedCount,
+}: {
+  readonly rows: RowsView;
+  readonly isSearch: boolean;
+  readonly selectedCount: number;
+}): ReactNode {
+  const { entries, total, pageNumber, isLoading, progress = isSearch ? 'Searching…' : undefined } = rows;
+  if (isLoading && progress !== undefined) return <Progress text={progress} onCancel={rows.cancel} />;
+  const position = [total !== undefined && plural(total, 'item'), (rows.previous ?? rows.next) && `Page ${formatCount(pageNumber)}`];
+  const text = selectedCount > 0 ? `${formatCount(selectedCount)} selected` : position.filter(Boolean).join(' · ');
+  return (
+    <span className="muted" role="status">
+      {entries ? text : isLoading && 'Loading…'}
+    </span>
+  );
+}
+
+interface HeadingProps {
+  readonly rows: RowsView;
+  readonly column: Order['column'];
+  readonly label: string;
+  readonly className?: string;
+  readonly span?: number;
+}
+
+function Heading({ rows: { order, sortBy }, column, label, className, span }: HeadingProps): ReactNode {
+  const direction = order?.isDescending ? 'descending' : 'ascending';
+  return (
+    <th className={className} colSpan={span} aria-sort={order?.column === column ? direction : undefined}>
+      <button type="button" className="sort" aria-label={`Sort by ${label.toLowerCase()}`} onClick={() => sortBy(column)}>
+        {label}
+      </button>
+    </th>
+  );
+}
+
+interface CellsProps {
+  readonly place: Place;
+  readonly entry: Entry;
+  readonly onOpen: () => void;
+  readonly onDownload: () => void;
+}
+
+function Cells({ place, entry, onOpen, onDownload }: CellsProps): ReactNode {
   const { key, size, modifiedMs, isDeleted } = entry;
-  const name = nameOf(key);
+  const name = key.slice(directoryOf(place.prefix).length);
   return (
     <>
       <td>
-        {key.endsWith('/') ? (
+        {isDirectory(key) ? (
           <a className="name" href={hrefOf({ ...place, prefix: key })}>
             <Glyph name="directory" />
             <bdi>{name.slice(0, -1)}</bdi>
@@ -152,14 +188,8 @@ function Cells({ place, entry, onOpen }: { readonly place: Place; readonly entry
       <td className="number muted">{isDeleted ? <Badge tone="idle" label="Deleted" /> : size !== undefined && formatBytes(size)}</td>
       <td className="date muted">{modifiedMs !== undefined && formatDate(modifiedMs)}</td>
       <td className="mark">
-        {size !== undefined && (
-          <button
-            type="button"
-            className="plain"
-            aria-label={`Download ${name}`}
-            title="Download"
-            onClick={() => download(client, { bucket: place.bucket, key, snapshot: snapshotOf(place) })}
-          >
+        {(isDirectory(key) ? snapshotOf(place) === undefined : !isDeleted) && (
+          <button type="button" className="plain" aria-label={`Download ${name}`} title="Download" onClick={onDownload}>
             <Glyph name="download" />
           </button>
         )}

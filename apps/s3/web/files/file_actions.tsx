@@ -1,14 +1,14 @@
 // What a user can do with a file.
-import { plural } from '@daos/console-app/web/format';
 import { useMemo, useState, type ReactNode } from 'react';
 
 import { CopyField, Dialog, FormDialog, formatDate } from '../controls';
-import { versioningOf } from '../s3/buckets';
+import { Consequence, reporting, type ChangeProps } from '../dialogs/change';
 import type { Client } from '../s3/client';
 import { nameOf } from '../s3/listing';
-import { deleteAll, downloadLink, erase, restore, type Source } from '../s3/objects';
+import { downloadLink, erase, type Source } from '../s3/objects';
+import { restore } from '../s3/restoration';
+import type { Work } from '../s3/work';
 import { useSession } from '../session';
-import { useLoad } from '../use_load';
 import type { Copy } from './history';
 
 /** Of the links that the page uses itself. A browser requests them again to resume a download or to seek in a video. */
@@ -20,43 +20,17 @@ const LIFETIMES = [
 ] as const;
 
 /** The browser streams it to the disk. */
+export function save(href: string): void {
+  Object.assign(document.createElement('a'), { href, download: '' }).click();
+}
+
 export function download(client: Client, source: Source): void {
-  Object.assign(document.createElement('a'), { href: downloadLink(client, source, OWN_LINK_SECONDS), download: '' }).click();
-}
-
-interface ChangeProps {
-  /** Also after a failure, which may have changed a part. */
-  readonly onChange: (isComplete: boolean) => void;
-  readonly onClose: () => void;
-}
-
-export function DeleteDialog({
-  bucket,
-  keys,
-  onChange,
-  onClose,
-}: ChangeProps & { readonly bucket: string; readonly keys: readonly string[] }): ReactNode {
-  const { client } = useSession();
-  const [count, setCount] = useState(0);
-  const subject = keys.length === 1 ? nameOf(keys[0] ?? '') : plural(keys.length, 'item');
-  const submit = (_: FormData, signal: AbortSignal): Promise<void> =>
-    reporting(deleteAll(client, bucket, keys, signal, setCount), onChange);
-  return (
-    <FormDialog title={`Delete ${subject}?`} verb="Delete" isDangerous onSubmit={submit} onClose={onClose}>
-      <p>
-        {keys.some((key) => key.endsWith('/')) && 'A directory is deleted with all files in it. '}
-        <Consequence bucket={bucket} subject="What you delete" />
-      </p>
-      <p className="muted" role="status">
-        {count > 0 && `${plural(count, 'file')} deleted`}
-      </p>
-    </FormDialog>
-  );
+  save(downloadLink(client, source, OWN_LINK_SECONDS));
 }
 
 export function EraseDialog({ source, label, onChange, onClose }: ChangeProps & Copy): ReactNode {
   const { client } = useSession();
-  const submit = (_: FormData, signal: AbortSignal): Promise<void> => reporting(erase(client, source, signal), onChange);
+  const submit = (_: FormData, { signal }: Work): Promise<void> => reporting(erase(client, source, signal), onChange);
   return (
     <FormDialog title={`Delete a version of ${nameOf(source.key)}?`} verb="Delete" isDangerous onSubmit={submit} onClose={onClose}>
       <p>The {label} is lost, unless a snapshot has it. That frees its space.</p>
@@ -70,7 +44,7 @@ export function RestoreDialog({ source, label, markerId, onChange, onClose }: Ch
     <FormDialog
       title={`Restore ${nameOf(source.key)}?`}
       verb="Restore"
-      onSubmit={(_, signal) => reporting(restore(client, source, markerId, signal), onChange)}
+      onSubmit={(_, { signal }) => reporting(restore(client, source, markerId, signal), onChange)}
       onClose={onClose}
     >
       <p>
@@ -109,21 +83,4 @@ export function ShareDialog({ source, onClose }: { readonly source: Source; read
       </p>
     </Dialog>
   );
-}
-
-function Consequence({ bucket, subject }: { readonly bucket: string; readonly subject: string }): ReactNode {
-  const { client } = useSession();
-  const { value, isLoading } = useLoad((signal) => versioningOf(client, bucket, signal), bucket);
-  if (isLoading) return null;
-  return `${subject} ${value === 'Enabled' ? 'stays as an earlier version' : 'is lost, unless a snapshot has it'}.`;
-}
-
-async function reporting(change: Promise<void>, onChange: ChangeProps['onChange']): Promise<void> {
-  try {
-    await change;
-  } catch (error) {
-    onChange(false);
-    throw error;
-  }
-  onChange(true);
 }

@@ -2,12 +2,13 @@ import { formatBytes } from '@daos/console-app/web/format';
 import { useState, type ReactNode } from 'react';
 
 import { Dialog, Failure, formatExactDate } from '../controls';
+import { DeleteDialog } from '../dialogs/delete';
 import type { Snapshot } from '../s3/buckets';
 import { nameOf } from '../s3/listing';
 import { detailsOf, type Source } from '../s3/objects';
 import { useSession } from '../session';
 import { useLoad } from '../use_load';
-import { DeleteDialog, EraseDialog, RestoreDialog, ShareDialog, download } from './actions';
+import { EraseDialog, RestoreDialog, ShareDialog, download } from './file_actions';
 import { SnapshotCopies, Versions, copyIn, type Copy } from './history';
 import { Preview } from './preview';
 
@@ -84,7 +85,7 @@ export function FileDialog({ source: opened, snapshots, onChange, onClose }: Fil
       <div className="preview" role="group" aria-label="Preview">
         {details && <Preview key={JSON.stringify(source)} source={source} details={details} />}
         {!details && !error && (
-          <p className="muted">{isLoading ? 'Loading…' : 'This file is deleted. Restore it from a version or a snapshot.'}</p>
+          <p className="muted">{isLoading ? 'Loading…' : 'This file is deleted. The copies that remain of it are listed below.'}</p>
         )}
         <Failure error={error} />
       </div>

@@ -2,9 +2,10 @@ import { formatBytes } from '@daos/console-app/web/format';
 import { Badge } from '@daos/console-app/web/widgets';
 import type { ReactNode } from 'react';
 
-import { Failure, formatExactDate } from '../controls';
+import { PagedList, formatExactDate } from '../controls';
 import type { Snapshot } from '../s3/buckets';
-import { detailsOf, unlessDenied, versionsOf, type Details, type Source, type Version } from '../s3/objects';
+import type { Version } from '../s3/listing';
+import { detailsOf, unlessDenied, versionsOf, type Details, type Source } from '../s3/objects';
 import { useSession } from '../session';
 import { usePages } from '../use_load';
 
@@ -36,7 +37,13 @@ export function Versions(props: HistoryProps): ReactNode {
   const { client } = useSession();
   const { items, ...pages } = usePages<Version, string>((after, signal) => versionsOf(client, props.file, after, signal));
   return (
-    <List title="Versions" isEmpty={items.length === 0} emptyText="The file has no versions." moreText="Show older versions" {...pages}>
+    <PagedList
+      title="Versions"
+      isEmpty={items.length === 0}
+      emptyText="The file has no versions."
+      moreText="Show older versions"
+      {...pages}
+    >
       {items.map(({ versionId, isLatest, isDeleted, size = 0, modifiedMs = 0 }, i) => {
         const time = formatExactDate(modifiedMs);
         if (!isDeleted) {
@@ -51,7 +58,7 @@ export function Versions(props: HistoryProps): ReactNode {
           </li>
         );
       })}
-    </List>
+    </PagedList>
   );
 }
 
@@ -67,7 +74,7 @@ export function SnapshotCopies({ snapshots, ...props }: HistoryProps & { readonl
   });
   const emptyText = pages.more ? 'The latest snapshots have no copy that you can read.' : 'No snapshot has a copy that you can read.';
   return (
-    <List title="Snapshots" isEmpty={items.length === 0} emptyText={emptyText} moreText="Search older snapshots" {...pages}>
+    <PagedList title="Snapshots" isEmpty={items.length === 0} emptyText={emptyText} moreText="Search older snapshots" {...pages}>
       {items.map(({ snapshot, details }, i) => {
         const note = [formatBytes(details.size), snapshot.name, items[i - 1]?.details.etag === details.etag && 'same as above'];
         return (
@@ -80,31 +87,7 @@ export function SnapshotCopies({ snapshots, ...props }: HistoryProps & { readonl
           />
         );
       })}
-    </List>
-  );
-}
-
-interface ListProps extends Omit<ReturnType<typeof usePages>, 'items'> {
-  readonly title: string;
-  readonly isEmpty: boolean;
-  readonly emptyText: string;
-  readonly moreText: string;
-  readonly children: ReactNode;
-}
-
-function List({ title, isEmpty, emptyText, moreText, error, isLoading, more, children }: ListProps): ReactNode {
-  return (
-    <section className="history" aria-label={title} aria-busy={isLoading}>
-      <h3>{title}</h3>
-      <ul>{children}</ul>
-      <Failure error={error} />
-      {(isLoading || (isEmpty && !error)) && <p className="muted">{isLoading ? 'Loading…' : emptyText}</p>}
-      {more && (
-        <button type="button" className="link" onClick={more}>
-          {moreText}
-        </button>
-      )}
-    </section>
+    </PagedList>
   );
 }
 

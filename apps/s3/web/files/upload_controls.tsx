@@ -1,33 +1,36 @@
 import { useEffect, useRef, useState, type ChangeEvent, type ReactNode } from 'react';
 
 import { Dialog, Failure, FormDialog } from '../controls';
+import { Consequence } from '../dialogs/change';
 import { exists } from '../s3/listing';
-import { forEachLimit } from '../s3/multipart';
 import type { Item } from '../s3/uploader';
+import { FILES_IN_FLIGHT, forEachLimit } from '../s3/work';
 import { useSession } from '../session';
-
-const CHECKS_IN_FLIGHT = 4;
 
 /** The buttons that upload to a directory. While they are shown, the whole page accepts dropped files. */
 export function UploadControls({ bucket, directory }: { readonly bucket: string; readonly directory: string }): ReactNode {
   const { client, uploader } = useSession();
   const [filesInput, directoryInput] = [useRef<HTMLInputElement>(null), useRef<HTMLInputElement>(null)];
-  const [conflict, setConflict] = useState<{ readonly name: string; readonly start: () => void }>();
+  const [conflict, setConflict] = useState<{ readonly name: string; readonly start: (skipsExisting: boolean) => void }>();
   const [error, setError] = useState<unknown>();
   const upload = async (items: readonly Item[]): Promise<void> => {
-    const start = (): void => uploader.add(bucket, directory, items);
+    const start = (skipsExisting: boolean): void => uploader.add(bucket, directory, items, skipsExisting);
     let taken: string | undefined;
-    await forEachLimit(topNamesOf(items), CHECKS_IN_FLIGHT, async (name) => {
+    await forEachLimit(topNamesOf(items), FILES_IN_FLIGHT, async (name) => {
       // A key may be allowed to write where it cannot list.
       if (taken === undefined && (await exists(client, bucket, directory + name).catch(() => false))) taken = name;
     });
     if (taken !== undefined) setConflict({ name: taken, start });
-    else if (items.length > 0) start();
+    else if (items.length > 0) start(false);
   };
   const isDragging = useDrop((transfer) => void droppedItems(transfer).then(upload).catch(setError));
   const onChosen = ({ target }: ChangeEvent<HTMLInputElement>): void => {
     void upload([...(target.files ?? [])].map((file) => ({ path: file.webkitRelativePath || file.name, file })));
     target.value = '';
+  };
+  const skipExisting = (): void => {
+    conflict?.start(true);
+    setConflict(undefined);
   };
   return (
     <>
@@ -45,9 +48,20 @@ export function UploadControls({ bucket, directory }: { readonly bucket: string;
         </div>
       )}
       {conflict && (
-        <FormDialog title="Replace existing files?" verb="Replace" onSubmit={conflict.start} onClose={() => setConflict(undefined)}>
+        <FormDialog
+          title="Replace existing files?"
+          verb="Replace"
+          alternative={
+            <button type="button" onClick={skipExisting}>
+              Skip existing
+            </button>
+          }
+          onSubmit={() => conflict.start(false)}
+          onClose={() => setConflict(undefined)}
+        >
           <p>
-            <bdi>{conflict.name}</bdi> exists here. The upload replaces all files that have the same paths.
+            <bdi>{conflict.name}</bdi> exists here. The upload can replace or skip all files that have the same paths.{' '}
+            <Consequence bucket={bucket} subject="A file that is replaced" />
           </p>
         </FormDialog>
       )}

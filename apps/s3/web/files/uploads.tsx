@@ -7,6 +7,8 @@ import type { Batch } from '../s3/uploader';
 import { useSession } from '../session';
 import { topNamesOf } from './upload_controls';
 
+const FAILURES_SHOWN_MAX = 20;
+
 /** The progress of all uploads. Signing out cancels them, and the browser asks before it leaves the page. */
 export function Uploads(): ReactNode {
   const { uploader } = useSession();
@@ -25,15 +27,22 @@ export function Uploads(): ReactNode {
       <h3>Uploads</h3>
       <ul>
         {uploader.batches.toReversed().map((batch) => (
-          <Progress key={batch.id} batch={batch} onDismiss={() => uploader.dismiss(batch)} />
+          <BatchItem key={batch.id} batch={batch} onRetry={() => uploader.retry(batch)} onDismiss={() => uploader.dismiss(batch)} />
         ))}
       </ul>
     </section>
   );
 }
 
-function Progress({ batch, onDismiss }: { readonly batch: Batch; readonly onDismiss: () => void }): ReactNode {
-  const { items, state, isActive, bytes, sentBytes, storedCount, failedCount, failures } = batch;
+interface BatchProps {
+  readonly batch: Batch;
+  readonly onRetry: () => void;
+  readonly onDismiss: () => void;
+}
+
+function BatchItem({ batch, onRetry, onDismiss }: BatchProps): ReactNode {
+  const { items, state, isActive, bytes, sentBytes, storedCount, skippedCount, failures } = batch;
+  const failedCount = failures.length;
   const [first = '', ...others] = useMemo(() => topNamesOf(items), [items]);
   const title = others.length === 0 ? first : `${first} and ${formatCount(others.length)} more`;
   const files =
@@ -56,7 +65,7 @@ function Progress({ batch, onDismiss }: { readonly batch: Batch; readonly onDism
           role="progressbar"
           tone="busy"
           label={`Upload of ${title}`}
-          share={bytes > 0 ? sentBytes / bytes : storedCount / items.length}
+          share={bytes > 0 ? Math.min(sentBytes / bytes, 1) : storedCount / items.length}
         />
       )}
       <p className="muted note">
@@ -65,9 +74,19 @@ function Progress({ batch, onDismiss }: { readonly batch: Batch; readonly onDism
           {state === 'done' &&
             (failedCount > 0 ? <Badge tone="bad" label={`${formatCount(failedCount)} failed`} /> : <Badge tone="good" label="Uploaded" />)}
         </span>
-        {state === 'waiting' ? 'Waiting' : [items.length > 1 && files, amount].filter(Boolean).join(' · ')}
+        {state === 'waiting'
+          ? 'Waiting'
+          : [items.length > 1 && files, amount, skippedCount > 0 && `${formatCount(skippedCount)} skipped`].filter(Boolean).join(' · ')}
       </p>
-      {failures.map(({ path, error }) => (
+      {state === 'done' && failedCount > 0 && (
+        <div className="toolbar">
+          <button type="button" aria-label={`Retry ${title}`} onClick={onRetry}>
+            Retry
+          </button>
+          {batch.multiparts.size > 0 && <span className="muted note">Stored parts are kept until you dismiss this.</span>}
+        </div>
+      )}
+      {failures.slice(0, FAILURES_SHOWN_MAX).map(({ item: { path }, error }) => (
         <Failure key={path} error={`${path}: ${messageOf(error)}`} />
       ))}
     </li>

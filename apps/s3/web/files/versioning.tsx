@@ -28,7 +28,7 @@ export function Versioning({ bucket }: { readonly bucket: string }): ReactNode {
         <FormDialog title={`${verb} versioning?`} verb={verb} onSubmit={change} onClose={() => setAsking(false)}>
           <p>
             {isOn
-              ? `Bucket ${bucket} keeps the versions that it has, and makes no new ones.`
+              ? `Bucket ${bucket} will keep only the versions that were stored with versioning on. When a file is replaced or deleted, its version from before that, or from now on, is lost for good, even if it is an earlier version.`
               : `Bucket ${bucket} will keep each file that is replaced or deleted here or through S3. Versions take space. Versioning can be suspended later, but not removed.`}
           </p>
         </FormDialog>

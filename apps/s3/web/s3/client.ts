@@ -11,6 +11,8 @@ export interface Request extends Resource {
   readonly onProgress?: (bytes: number) => void;
   /** The response is the content of an object. */
   readonly isText?: boolean;
+  /** A POST that can be repeated. */
+  readonly isIdempotent?: boolean;
 }
 
 export class S3Error extends Error {
@@ -22,6 +24,16 @@ export class S3Error extends Error {
   ) {
     super(message);
   }
+
+  /** Other keys may not meet it, unlike an outage, a lack of space or a revoked key. */
+  get isOfOneKey(): boolean {
+    // A slow operation reports its failure with status 200.
+    const isRefusal =
+      this.status === 200
+        ? ['AccessDenied', 'KeyConflict', 'PreconditionFailed'].includes(this.code)
+        : this.status >= 400 && this.status < 500;
+    return isRefusal && !['QuotaExceeded', 'InvalidAccessKeyId', 'NoSuchBucket', 'NoSuchSnapshot'].includes(this.code);
+  }
 }
 
 /** Signed requests to the gateway that has served the page. They use XMLHttpRequest, because `fetch` reports no progress of an upload. */
@@ -32,7 +44,7 @@ export class Client {
     private readonly onRefused?: (error: S3Error) => void,
   ) {}
 
-  /** Throws S3Error. A POST is not repeated, because it may have had its effect. */
+  /** Throws S3Error. A POST may have had its effect, so only an idempotent one is repeated. */
   async send(method: string, request: Request): Promise<XMLHttpRequest> {
     for (let attempt = 0; ; attempt++) {
       request.signal?.throwIfAborted();
@@ -41,7 +53,8 @@ export class Client {
       const error = errorOf(response, request);
       if (!error) return response;
       if (error.code === 'InvalidAccessKeyId') this.onRefused?.(error);
-      const pauseMs = method !== 'POST' && [0, 503].includes(error.status) ? RETRY_PAUSES_MS[attempt] : undefined;
+      const mayRepeat = method !== 'POST' || request.isIdempotent === true;
+      const pauseMs = mayRepeat && [0, 503].includes(error.status) ? RETRY_PAUSES_MS[attempt] : undefined;
       if (pauseMs === undefined) throw error;
       await new Promise((resolve) => setTimeout(resolve, pauseMs));
     }

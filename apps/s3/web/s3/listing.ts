@@ -1,8 +1,8 @@
 import { childrenOf, textOf, timeOf, type Client } from './client';
 import type { Fields } from './signature';
 
-/** The page holds no more rows than this, however large a directory is. */
-export const PAGE_ENTRIES = 200;
+/** The most that the gateway returns at once. */
+export const RESPONSE_ENTRIES = 1000;
 /** The view that also has the files whose latest version is a delete marker. */
 export const WITH_DELETED = 'deleted';
 
@@ -20,56 +20,87 @@ export interface Entry {
   readonly key: string;
   readonly size?: number;
   readonly modifiedMs?: number;
+  readonly etag?: string | undefined;
   readonly isDeleted?: boolean;
 }
 
-export interface Page {
-  readonly entries: readonly Entry[];
-  /** The cursor of the next page. */
+export interface Version extends Entry {
+  readonly versionId: string;
+  readonly isLatest: boolean;
+}
+
+/** The versions and delete markers of a key, the newest first. */
+export interface History {
+  readonly key: string;
+  readonly versions: Version[];
+}
+
+/** One response. */
+export interface Part {
+  /** The keys, among which can be those of directories. */
+  readonly keys: readonly Entry[];
+  readonly subdirectories: readonly Entry[];
+  /** The cursor of the next part. */
   readonly next: string | undefined;
 }
 
 export const directoryOf = (prefix: string): string => prefix.slice(0, prefix.lastIndexOf('/') + 1);
 export const nameOf = (key: string): string => /[^/]*\/?$/.exec(key)?.[0] ?? key;
+/** The empty key is the root. */
+export const isDirectory = (key: string): boolean => key === '' || key.endsWith('/');
 export const snapshotOf = ({ view }: Place): string | undefined => (view === '' || view === WITH_DELETED ? undefined : view);
 
-/** One page of a directory: its subdirectories, then its files. */
-export async function listPage(client: Client, place: Place, cursor: string | undefined, signal: AbortSignal): Promise<Page> {
-  const entries: Entry[] = [];
-  let next = cursor;
-  // Older versions count against the limit of a response, and are not shown.
-  do {
-    const part = await listPart(client, place, next, PAGE_ENTRIES - entries.length, signal);
-    entries.push(...part.entries);
-    next = part.next;
-  } while (place.view === WITH_DELETED && next !== undefined && entries.length < PAGE_ENTRIES);
-  const isFile = ({ key }: Entry): number => Number(!key.endsWith('/'));
-  return { entries: entries.sort((a, b) => isFile(a) - isFile(b)), next };
-}
-
-async function listPart(client: Client, place: Place, cursor: string | undefined, limit: number, signal: AbortSignal): Promise<Page> {
+/** With the delimiter `/`, one directory; without one, all below the prefix. */
+export async function listPart(
+  client: Client,
+  place: Place,
+  delimiter: '/' | undefined,
+  cursor: string | undefined,
+  signal: AbortSignal,
+): Promise<Part> {
   const { bucket, prefix } = place;
-  const query = { prefix, delimiter: '/', 'max-keys': String(limit), 'encoding-type': 'url', ...queryOf(place, cursor) };
-  const root = await client.xml('GET', { bucket, query, signal });
-  const directories = childrenOf(root, 'CommonPrefixes').map((each) => ({ key: decodedOf(each, 'Prefix') ?? '' }));
-  const files = childrenOf(root, 'Contents', 'Version', 'DeleteMarker')
+  const root = await client.xml('GET', { bucket, query: { prefix, delimiter, 'encoding-type': 'url', ...queryOf(place, cursor) }, signal });
+  const subdirectories = childrenOf(root, 'CommonPrefixes').map((each) => ({ key: decodedOf(each, 'Prefix') ?? '' }));
+  const keys = childrenOf(root, 'Contents', 'Version', 'DeleteMarker')
     .filter((each) => textOf(each, 'IsLatest') !== 'false')
-    .map(entryOf)
-    .filter(({ key }) => !key.endsWith('/'))
-    .sort((a, b) => (a.key < b.key ? -1 : 1));
+    .map(entryOf);
   const next = textOf(root, 'NextContinuationToken') ?? decodedOf(root, 'NextKeyMarker') ?? decodedOf(root, 'NextMarker');
-  return { entries: [...directories, ...files], next: textOf(root, 'IsTruncated') === 'true' ? next : undefined };
+  return { keys, subdirectories, next: textOf(root, 'IsTruncated') === 'true' ? next : undefined };
 }
 
-/** All keys below a directory, in pages. */
-export async function* keysBelow(client: Client, bucket: string, prefix: string, signal: AbortSignal): AsyncGenerator<string[]> {
-  let token: string | undefined;
+/** All keys that start with the prefix, in batches. A snapshot lists only one directory at a time. */
+export async function* keysBelow(client: Client, place: Place, signal: AbortSignal): AsyncGenerator<readonly Entry[]> {
+  const delimiter = snapshotOf(place) === undefined ? undefined : '/';
+  let cursor: string | undefined;
   do {
-    const query = { 'list-type': '2', prefix, 'encoding-type': 'url', 'continuation-token': token };
-    const root = await client.xml('GET', { bucket, query, signal });
-    yield childrenOf(root, 'Contents').map((each) => entryOf(each).key);
-    token = textOf(root, 'NextContinuationToken');
-  } while (token !== undefined);
+    const { keys, subdirectories, next } = await listPart(client, place, delimiter, cursor, signal);
+    yield keys;
+    for (const { key } of subdirectories) yield* keysBelow(client, { ...place, prefix: key }, signal);
+    cursor = next;
+  } while (cursor !== undefined);
+}
+
+/** The histories of the keys that start with the prefix, or of the one file with that key. Each is whole, and the caller may change it. */
+export async function* histories(
+  client: Client,
+  { bucket, prefix, isFile }: { readonly bucket: string; readonly prefix: string; readonly isFile: boolean },
+  signal: AbortSignal,
+): AsyncGenerator<readonly History[]> {
+  const query = { versions: '', prefix, delimiter: isFile ? '/' : undefined, 'encoding-type': 'url' };
+  const batch: History[] = [];
+  for (let markers: Fields | undefined = {}; markers;) {
+    const root: Element = await client.xml('GET', { bucket, query: { ...query, ...markers }, signal });
+    for (const version of versionsIn(root).filter(({ key }) => !isFile || key === prefix)) {
+      const last = batch.at(-1);
+      if (last?.key === version.key) last.versions.push(version);
+      else batch.push({ key: version.key, versions: [version] });
+    }
+    const key = textOf(root, 'IsTruncated') === 'true' ? decodedOf(root, 'NextKeyMarker') : undefined;
+    const isLast = key === undefined || (isFile && key !== prefix);
+    markers = isLast ? undefined : { 'key-marker': key, 'version-id-marker': textOf(root, 'NextVersionIdMarker') };
+    // The next response may have more versions of the last key.
+    yield batch.splice(0, isLast ? batch.length : batch.length - 1);
+  }
 }
 
 /** Whether there is this file, or anything in this directory. */
@@ -78,18 +109,27 @@ export async function exists(client: Client, bucket: string, key: string): Promi
   return childrenOf(root, 'Contents').some((each) => key.endsWith('/') || entryOf(each).key === key);
 }
 
-export function entryOf(item: Element): Entry {
+export function versionsIn(root: Element): Version[] {
+  return childrenOf(root, 'Version', 'DeleteMarker').map((each) => ({
+    ...entryOf(each),
+    versionId: textOf(each, 'VersionId') ?? '',
+    isLatest: textOf(each, 'IsLatest') === 'true',
+  }));
+}
+
+export function decodedOf(parent: Element, name: string): string | undefined {
+  const text = textOf(parent, name);
+  return text === undefined ? undefined : decodeURIComponent(text);
+}
+
+function entryOf(item: Element): Entry {
   const entry = { key: decodedOf(item, 'Key') ?? '', modifiedMs: timeOf(item, 'LastModified') };
-  return item.tagName === 'DeleteMarker' ? { ...entry, isDeleted: true } : { ...entry, size: Number(textOf(item, 'Size')) };
+  if (item.tagName === 'DeleteMarker') return { ...entry, isDeleted: true };
+  return { ...entry, size: Number(textOf(item, 'Size')), etag: textOf(item, 'ETag') };
 }
 
 /** `key-marker` alone skips the remaining versions of its key. */
 function queryOf(place: Place, cursor: string | undefined): Fields {
   if (place.view === '') return { 'list-type': '2', 'continuation-token': cursor };
   return place.view === WITH_DELETED ? { versions: '', 'key-marker': cursor } : { 'daos-snapshot': place.view, marker: cursor };
-}
-
-function decodedOf(parent: Element, name: string): string | undefined {
-  const text = textOf(parent, name);
-  return text === undefined ? undefined : decodeURIComponent(text);
 }

@@ -1,5 +1,6 @@
-import { element, type Client, type Request } from './client';
+import { S3Error, element, type Client, type Request } from './client';
 import type { Fields } from './signature';
+import { forEachLimit } from './work';
 
 const PARTS_MAX = 10_000;
 const PARTS_IN_FLIGHT = 3;
@@ -11,47 +12,65 @@ export interface Upload {
   /** Parts are larger if there would be too many. */
   readonly partBytes: number;
   readonly headers: Fields;
-  readonly signal: AbortSignal;
+  /** The headers with which it is completed. */
+  readonly conditions: Fields;
 }
 
-/** A multipart upload, which is aborted if it fails or is canceled. `sendPart` returns the part's ETag. */
-export async function inParts(
-  client: Client,
-  upload: Upload,
-  sendPart: (request: Request, start: number, end: number) => Promise<string>,
-): Promise<void> {
-  const { bucket, key, size, headers } = upload;
-  const partBytes = upload.partBytes * Math.ceil(size / PARTS_MAX / upload.partBytes);
-  // Without the signal: an upload whose ID is not known cannot be aborted.
-  const { responseText } = await client.send('POST', { bucket, key, query: { uploads: '' }, headers });
-  // The response repeats the key, whose control characters would stop an XML parser.
-  const [, uploadId = ''] = /<UploadId>([^<]+)/.exec(responseText) ?? [];
-  const failure = new AbortController();
-  const signal = AbortSignal.any([upload.signal, failure.signal]);
-  try {
-    const parts = Array.from({ length: Math.ceil(size / partBytes) }, () => '');
-    await forEachLimit([...parts.keys()], PARTS_IN_FLIGHT, async (i) => {
-      const partNumber = String(i + 1);
-      const etag = await sendPart(
-        { bucket, key, query: { uploadId, partNumber }, signal },
-        i * partBytes,
-        Math.min(size, (i + 1) * partBytes),
+/** Returns the ETag of the part. */
+type PartSender = (request: Request, start: number, end: number) => Promise<string>;
+
+/** A multipart upload. After a failure, call `send` again or `abort`. */
+export class Multipart {
+  private id: string | undefined;
+  /** Of the stored parts, by their numbers. */
+  private readonly etags = new Map<number, string>();
+
+  constructor(
+    private readonly client: Client,
+    private readonly upload: Upload,
+  ) {}
+
+  /** Sends the parts that are not stored yet, and completes the upload. */
+  async send(signal: AbortSignal, sendPart: PartSender): Promise<void> {
+    const { bucket, key, size, conditions } = this.upload;
+    const partBytes = this.upload.partBytes * Math.ceil(size / PARTS_MAX / this.upload.partBytes);
+    const numbers = Array.from({ length: Math.ceil(size / partBytes) }, (_, i) => i + 1);
+    const uploadId = (this.id ??= await this.create());
+    try {
+      await forEachLimit(numbers, PARTS_IN_FLIGHT, async (number) => {
+        if (this.etags.has(number)) return;
+        const [start, end] = [(number - 1) * partBytes, Math.min(size, number * partBytes)];
+        const etag = await sendPart({ bucket, key, query: { uploadId, partNumber: String(number) }, signal }, start, end);
+        this.etags.set(number, etag);
+      });
+      const parts = numbers.map((number) =>
+        element('Part', [element('PartNumber', String(number)), element('ETag', this.etags.get(number) ?? '')]),
       );
-      parts[i] = element('Part', [element('PartNumber', partNumber), element('ETag', etag)]);
-    });
-    await client.send('POST', { bucket, key, query: { uploadId }, body: element('CompleteMultipartUpload', parts), signal });
-  } catch (error) {
-    failure.abort();
-    await client.send('DELETE', { bucket, key, query: { uploadId } }).catch(() => undefined);
-    throw error;
+      const body = element('CompleteMultipartUpload', parts);
+      await this.client.send('POST', { bucket, key, query: { uploadId }, headers: conditions, body, signal, isIdempotent: true });
+    } catch (error) {
+      if (error instanceof S3Error && error.code === 'NoSuchUpload') this.forget();
+      throw error;
+    }
   }
-}
 
-/** Rejects at the first failure. */
-export async function forEachLimit<T>(items: readonly T[], limit: number, work: (item: T) => Promise<void>): Promise<void> {
-  const queue = items.values();
-  const run = async (): Promise<void> => {
-    for (const item of queue) await work(item);
-  };
-  await Promise.all(Array.from({ length: limit }, run));
+  /** If that fails, the parts stay among the bucket's unfinished uploads. */
+  async abort(): Promise<void> {
+    const [{ bucket, key }, uploadId] = [this.upload, this.id];
+    this.forget();
+    if (uploadId !== undefined) await this.client.send('DELETE', { bucket, key, query: { uploadId } }).catch(() => undefined);
+  }
+
+  /** Without a signal: an upload whose ID is not known cannot be aborted. */
+  private async create(): Promise<string> {
+    const { bucket, key, headers } = this.upload;
+    const { responseText } = await this.client.send('POST', { bucket, key, query: { uploads: '' }, headers });
+    // The response repeats the key, whose control characters would stop an XML parser.
+    return /<UploadId>([^<]+)/.exec(responseText)?.[1] ?? '';
+  }
+
+  private forget(): void {
+    this.id = undefined;
+    this.etags.clear();
+  }
 }

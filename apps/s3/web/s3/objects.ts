@@ -1,7 +1,10 @@
-import { S3Error, childrenOf, element, textOf, type Client } from './client';
-import { entryOf, keysBelow, nameOf, type Entry } from './listing';
-import { inParts } from './multipart';
-import { pathOf, uriEncode, type Resource } from './signature';
+import { S3Error, textOf, type Client } from './client';
+import { nameOf, versionsIn, type Version } from './listing';
+import { Multipart } from './multipart';
+import { pathOf, uriEncode, type Fields, type Resource } from './signature';
+
+/** The condition of a write that must not replace a file. See `unlessTaken`. */
+export const IF_ABSENT: Fields = { 'if-none-match': '*' };
 
 /** The most that one CopyObject copies. */
 const COPY_BYTES_MAX = 5 * 1024 ** 3;
@@ -23,11 +26,6 @@ export interface Details {
   readonly type: string;
   readonly etag: string;
   readonly storedHeaders: Readonly<Record<string, string>>;
-}
-
-export interface Version extends Entry {
-  readonly versionId: string;
-  readonly isLatest: boolean;
 }
 
 export function resourceOf({ bucket, key, versionId, snapshot }: Source): Resource {
@@ -70,9 +68,7 @@ export async function versionsOf(
   const marker = after === undefined ? {} : { 'key-marker': key, 'version-id-marker': after };
   const query = { versions: '', prefix: key, delimiter: '/', 'max-keys': String(VERSIONS_PER_PAGE), 'encoding-type': 'url', ...marker };
   const root = await client.xml('GET', { bucket, query, signal });
-  const items = childrenOf(root, 'Version', 'DeleteMarker')
-    .map((each) => ({ ...entryOf(each), versionId: textOf(each, 'VersionId') ?? '', isLatest: textOf(each, 'IsLatest') === 'true' }))
-    .filter((version) => version.key === key);
+  const items = versionsIn(root).filter((version) => version.key === key);
   const hasMore = textOf(root, 'IsTruncated') === 'true' && items.length === VERSIONS_PER_PAGE;
   return { items, next: hasMore ? textOf(root, 'NextVersionIdMarker') : undefined };
 }
@@ -82,60 +78,48 @@ export async function erase(client: Client, source: Source, signal: AbortSignal)
   await client.send('DELETE', { ...resourceOf(source), signal });
 }
 
-/**
- * Makes a version, or the file of a snapshot, the current one. If only the marker `markerId` hides it, removing that needs no space, and
- * keeps the file's owner and attributes. Otherwise, or without the right to do so, the gateway copies the data.
- */
-export async function restore(client: Client, source: Source, markerId: string | undefined, signal: AbortSignal): Promise<void> {
-  const { bucket, key, versionId = '', snapshot } = source;
-  if (markerId !== undefined) {
-    await erase(client, { bucket, key, versionId: markerId }, signal).catch(unlessDenied);
-    const current = await client.send('HEAD', { bucket, key, signal }).catch(() => undefined);
-    if (current?.getResponseHeader('x-amz-version-id') === versionId) return;
+/** Copies a file or a version of any size to the key `to` of its bucket. With `known`, it fails if the source has changed since. */
+export async function copy(
+  client: Client,
+  source: Source,
+  to: string,
+  conditions: Fields,
+  signal: AbortSignal,
+  known?: Details,
+): Promise<void> {
+  const { bucket, versionId } = source;
+  const details = known ?? (await detailsOf(client, source, signal));
+  const headers = {
+    'x-amz-copy-source': pathOf(source) + (versionId === undefined ? '' : `?versionId=${uriEncode(versionId)}`),
+    'x-amz-copy-source-if-match': details?.etag,
+  };
+  if (!details || details.size <= COPY_BYTES_MAX)
+    return void (await client.send('PUT', { bucket, key: to, headers: { ...headers, ...conditions }, signal }));
+  const upload = { bucket, key: to, size: details.size, partBytes: COPY_PART_BYTES, headers: details.storedHeaders, conditions };
+  const multipart = new Multipart(client, upload);
+  try {
+    await multipart.send(signal, async (request, start, end) => {
+      const root = await client.xml('PUT', { ...request, headers: { ...headers, 'x-amz-copy-source-range': `bytes=${start}-${end - 1}` } });
+      return textOf(root, 'ETag') ?? '';
+    });
+  } catch (error) {
+    await multipart.abort();
+    throw error;
   }
-  if (snapshot !== undefined) return void (await client.send('PUT', resourceOf(source)));
-  const headers = { 'x-amz-copy-source': `${pathOf(source)}?versionId=${uriEncode(versionId)}` };
-  const details = await detailsOf(client, source, signal);
-  if (!details || details.size <= COPY_BYTES_MAX) return void (await client.send('PUT', { bucket, key, headers }));
-  const upload = { bucket, key, size: details.size, partBytes: COPY_PART_BYTES, headers: details.storedHeaders, signal };
-  await inParts(client, upload, async (request, start, end) => {
-    const root = await client.xml('PUT', { ...request, headers: { ...headers, 'x-amz-copy-source-range': `bytes=${start}-${end - 1}` } });
-    return textOf(root, 'ETag') ?? '';
-  });
+}
+
+/** False when a write with `IF_ABSENT` has found a file. */
+export async function unlessTaken(write: Promise<unknown>): Promise<boolean> {
+  try {
+    await write;
+    return true;
+  } catch (error) {
+    if (error instanceof S3Error && error.code === 'PreconditionFailed' && error.message.includes('If-None-Match')) return false;
+    throw error;
+  }
 }
 
 export function unlessDenied(error: unknown): undefined {
   if (!(error instanceof S3Error && error.status === 403)) throw error;
   return undefined;
-}
-
-/** Deletes files, and directories with all that is in them. It stops at the first batch that has a failure. */
-export async function deleteAll(
-  client: Client,
-  bucket: string,
-  keys: readonly string[],
-  signal: AbortSignal,
-  onDeleted: (count: number) => void,
-): Promise<void> {
-  let count = 0;
-  const deleteBatch = async (batch: readonly string[]): Promise<void> => {
-    // XML cannot express most control characters.
-    const fitsXml = (key: string): boolean => !/[\p{Cc}\ufffe\uffff]/u.test(key);
-    for (const key of batch.filter((each) => !fitsXml(each))) await client.send('DELETE', { bucket, key, signal });
-    const objects = batch.filter(fitsXml).map((key) => element('Object', [element('Key', key)]));
-    const request = { bucket, query: { delete: '' }, body: element('Delete', [element('Quiet', 'true'), ...objects]), signal };
-    const [failure] = objects.length > 0 ? childrenOf(await client.xml('POST', request), 'Error') : [];
-    if (failure) throw new Error(`${textOf(failure, 'Key')} was not deleted. ${textOf(failure, 'Message')}`);
-    onDeleted((count += batch.length));
-  };
-  await deleteBatch(keys.filter((key) => !key.endsWith('/')));
-  for (const directory of keys.filter((key) => key.endsWith('/'))) {
-    // A directory that is a key itself goes after its contents.
-    const emptied: string[] = [];
-    for await (const batch of keysBelow(client, bucket, directory, signal)) {
-      emptied.push(...batch.filter((key) => key.endsWith('/')));
-      await deleteBatch(batch.filter((key) => !key.endsWith('/')));
-    }
-    for (const key of emptied.reverse()) await client.send('DELETE', { bucket, key, signal });
-  }
 }

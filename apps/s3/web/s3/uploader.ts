@@ -1,11 +1,10 @@
-import type { Client } from './client';
-import { forEachLimit, inParts } from './multipart';
+import type { Client, Request } from './client';
+import { Multipart } from './multipart';
+import { IF_ABSENT, detailsOf, unlessTaken } from './objects';
+import { FILES_IN_FLIGHT, forEachLimit } from './work';
 
 /** A larger file is sent in parts of this size. */
 const PART_BYTES = 16 * 1024 ** 2;
-/** Browsers open six connections to a host, and browsing needs some. */
-const FILES_IN_FLIGHT = 4;
-const FAILURES_KEPT_MAX = 20;
 const NOTIFY_MS = 100;
 
 /** A file, or without one an empty directory, whose path ends in a slash. */
@@ -17,10 +16,13 @@ export interface Item {
 /** What was dropped or chosen at once. */
 export class Batch {
   state: 'waiting' | 'sending' | 'done' | 'canceled' = 'waiting';
+  /** With those of skipped files. */
   sentBytes = 0;
   storedCount = 0;
-  failedCount = 0;
-  readonly failures: { readonly path: string; readonly error: unknown }[] = [];
+  skippedCount = 0;
+  readonly failures: { readonly item: Item; readonly error: unknown }[] = [];
+  /** The uploads that are not complete. That of a failed file keeps its parts for a retry. */
+  readonly multiparts = new Map<Item, Multipart>();
   readonly bytes: number;
   readonly controller = new AbortController();
 
@@ -29,6 +31,7 @@ export class Batch {
     readonly bucket: string,
     readonly directory: string,
     readonly items: readonly Item[],
+    readonly skipsExisting: boolean,
   ) {
     this.bytes = items.reduce((sum, { file }) => sum + (file?.size ?? 0), 0);
   }
@@ -57,65 +60,94 @@ export class Uploader {
 
   readonly currentRevision = (): number => this.revision;
 
-  add(bucket: string, directory: string, items: readonly Item[]): void {
-    const batch = new Batch(this.batchCount++, bucket, directory, items);
+  add(bucket: string, directory: string, items: readonly Item[], skipsExisting: boolean): void {
+    const batch = new Batch(this.batchCount++, bucket, directory, items, skipsExisting);
     this.batches = [...this.batches, batch];
-    this.queue = this.queue.then(() => this.send(batch));
-    this.notify();
+    this.enqueue(batch, items);
   }
 
-  /** Cancels an active batch, and forgets another. */
+  /** Sends the files that have failed, except for their stored parts. */
+  retry(batch: Batch): void {
+    if (batch.state !== 'done') return;
+    const items = batch.failures.splice(0).map(({ item }) => item);
+    this.enqueue(batch, items);
+  }
+
+  /** Cancels an active batch, and forgets another. Either way its parts are removed. */
   dismiss(batch: Batch): void {
     batch.controller.abort();
-    if (batch.state !== 'sending') this.batches = this.batches.filter((other) => other !== batch);
+    if (batch.state !== 'sending') {
+      this.batches = this.batches.filter((other) => other !== batch);
+      void abortParts(batch);
+    }
     this.notify();
   }
 
-  private async send(batch: Batch): Promise<void> {
+  private enqueue(batch: Batch, items: readonly Item[]): void {
+    batch.state = 'waiting';
+    this.queue = this.queue.then(() => this.send(batch, items));
+    this.notify();
+  }
+
+  private async send(batch: Batch, items: readonly Item[]): Promise<void> {
     const { signal } = batch.controller;
     batch.state = 'sending';
     const sendOne = async (item: Item): Promise<void> => {
       try {
-        await this.store(batch, item);
-        batch.storedCount++;
+        if (await this.store(batch, item)) batch.storedCount++;
+        else batch.skippedCount++;
       } catch (error) {
-        if (!signal.aborted && batch.failedCount++ < FAILURES_KEPT_MAX) batch.failures.push({ path: item.path, error });
+        if (!signal.aborted) batch.failures.push({ item, error });
       }
       this.notify();
     };
-    await forEachLimit(
-      batch.items.filter((item) => !isLarge(item)),
-      FILES_IN_FLIGHT,
-      sendOne,
-    );
-    await forEachLimit(batch.items.filter(isLarge), 1, sendOne);
+    const small = items.filter((item) => !isLarge(item));
+    await forEachLimit(small, FILES_IN_FLIGHT, sendOne);
+    await forEachLimit(items.filter(isLarge), 1, sendOne);
+    if (signal.aborted) await abortParts(batch);
     batch.state = signal.aborted ? 'canceled' : 'done';
     this.endedCount++;
     this.notify();
   }
 
-  private async store(batch: Batch, item: Item): Promise<void> {
-    const {
-      bucket,
-      directory,
-      controller: { signal },
-    } = batch;
+  /** False when the file was skipped. The condition also spares one that appears during the upload, or that the key may not read. */
+  private async store(batch: Batch, item: Item): Promise<boolean> {
+    const { bucket, directory, skipsExisting, multiparts } = batch;
+    const { signal } = batch.controller;
     const { path, file } = item;
-    const object = { bucket, key: directory + path, headers: { 'content-type': file?.type || undefined }, signal };
-    const meter = (): ((bytes: number) => void) => {
-      let counted = 0;
-      return (bytes) => {
-        batch.sentBytes += bytes - counted;
-        counted = bytes;
-        this.notify();
-      };
-    };
+    const [key, headers, conditions] = [directory + path, { 'content-type': file?.type || undefined }, skipsExisting ? IF_ABSENT : {}];
     signal.throwIfAborted();
-    if (!file || !isLarge(item)) return void (await this.client.send('PUT', { ...object, body: file, onProgress: meter() }));
-    await inParts(this.client, { ...object, size: file.size, partBytes: PART_BYTES }, async (request, start, end) => {
-      const response = await this.client.send('PUT', { ...request, body: file.slice(start, end), onProgress: meter() });
-      return response.getResponseHeader('etag') ?? '';
-    });
+    if (skipsExisting && !multiparts.has(item) && (await detailsOf(this.client, { bucket, key }, signal).catch(() => undefined))) {
+      batch.sentBytes += file?.size ?? 0;
+      return false;
+    }
+    if (!file || !isLarge(item))
+      return unlessTaken(this.put(batch, { bucket, key, headers: { ...headers, ...conditions }, body: file, signal }));
+    const upload = { bucket, key, size: file.size, partBytes: PART_BYTES, headers, conditions };
+    const multipart = multiparts.get(item) ?? new Multipart(this.client, upload);
+    multiparts.set(item, multipart);
+    const isStored = await unlessTaken(
+      multipart.send(signal, (request, start, end) => this.put(batch, { ...request, body: file.slice(start, end) })),
+    );
+    multiparts.delete(item);
+    if (!isStored) await multipart.abort();
+    return isStored;
+  }
+
+  /** Returns the ETag. The bytes of a request that fails do not count as sent. */
+  private async put(batch: Batch, request: Request): Promise<string> {
+    let counted = 0;
+    const onProgress = (bytes: number): void => {
+      batch.sentBytes += bytes - counted;
+      counted = bytes;
+      this.notify();
+    };
+    try {
+      return (await this.client.send('PUT', { ...request, onProgress })).getResponseHeader('etag') ?? '';
+    } catch (error) {
+      onProgress(0);
+      throw error;
+    }
   }
 
   private notify(): void {
@@ -127,6 +159,10 @@ export class Uploader {
       for (const listener of this.listeners) listener();
     }, NOTIFY_MS);
   }
+}
+
+async function abortParts({ multiparts }: Batch): Promise<void> {
+  await Promise.all([...multiparts.values()].map((multipart) => multipart.abort()));
 }
 
 function isLarge({ file }: Item): boolean {
