@@ -132,6 +132,15 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
     expect(await region('Events').locator('b, img').count()).toBe(0);
   });
 
+  it('links to the page for files of a gateway', async () => {
+    const gateway = { url: 'http://127.0.0.1:9000', webUrl: 'http://127.0.0.1:9001/', isServing: true };
+    await page.route('**/api/host', (route) => route.fulfill({ json: { disks: [], gateway, problems: [] } }));
+    await page.reload();
+    expect(await region('Gateway').getByRole('link').getAttribute('href')).toBe(gateway.webUrl);
+    await page.unrouteAll();
+    await page.reload();
+  });
+
   it('works by keyboard, in both themes, and on a narrow screen', async () => {
     const background = (): Promise<string> => page.evaluate('getComputedStyle(document.documentElement).backgroundColor');
     await page.reload();

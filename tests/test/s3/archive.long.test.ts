@@ -13,7 +13,8 @@ import { readZip } from './zip_reader.js';
 describe('the ZIP files of the gateway', () => {
   useGateways();
 
-  const put = (...keys: string[]) => Promise.all(keys.map((Key) => s3.putObject({ Bucket, Key, Body: Key.endsWith('/') ? '' : 'data' })));
+  const put = (...keys: string[]) =>
+    Promise.all(keys.map((Key) => s3.putObject({ Bucket, Key, Body: Buffer.from(Key.endsWith('/') ? '' : 'data') })));
   const names = (...list: string[]): string => `names=${encodeURIComponent(JSON.stringify(list))}`;
   const unzip = async (query: string, options?: RawOptions) => {
     await writeFile(join(temp.work, 'got.zip'), (await gateway.send(`GET /${Bucket}?daos-zip&${query}`, options)).body);

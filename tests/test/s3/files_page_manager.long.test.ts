@@ -2,7 +2,7 @@ import { writeFile } from 'node:fs/promises';
 import { join } from 'node:path';
 import { setTimeout } from 'node:timers/promises';
 
-import { forEachLimit, seededRandom } from '@daos/gurt';
+import { seededRandom } from '@daos/gurt';
 import { until } from '@daos/gurt/testing';
 
 import { TestGateway, createKey } from '../../src/s3.js';
@@ -37,7 +37,7 @@ trailer<</Root 1 0 R>>
   });
 
   const put = async (...all: string[]): Promise<void> => {
-    for (const Key of all) await s3.putObject({ Bucket, Key, Body: Key.endsWith('/') ? '' : Key });
+    for (const Key of all) await s3.putObject({ Bucket, Key, Body: Buffer.from(Key.endsWith('/') ? '' : Key) });
   };
   const write = (Key: string, Body: string) => s3.putObject({ Bucket, Key, Body });
   const remove = (...all: string[]) => s3.deleteObjects({ Bucket, Delete: { Objects: all.map((Key) => ({ Key })) } });
@@ -281,7 +281,7 @@ trailer<</Root 1 0 R>>
   it('purges deleted files, also with more versions than a response has, and revives none that it cannot purge', async () => {
     await keepVersions();
     await put('dir/kept', 'dir/kept', 'dir/mounted', 'dir/mounted', 'dir/odd\u0001', 'dir/protected', 'gone', 'gone2');
-    await forEachLimit(Array(1010).keys(), 1, () => write('dir/many', ''));
+    for (let i = 0; i < 1010; i++) await put('dir/many');
     await remove('dir/many', 'dir/protected', 'gone', 'gone2');
     await Promise.all([outcome('DELETE dir/odd%01'), dfs.remove('/dir/mounted')]);
     await setPolicy([statement('Deny', '*', 's3:DeleteObjectVersion', '/dir/protected')]);

@@ -10,7 +10,7 @@ describe('a rename through the gateway', () => {
   useGateways();
 
   const put = async (...all: string[]): Promise<void> => {
-    for (const Key of all) await s3.putObject({ Bucket, Key, Body: Key.endsWith('/') ? '' : Key });
+    for (const Key of all) await s3.putObject({ Bucket, Key, Body: Buffer.from(Key.endsWith('/') ? '' : Key) });
   };
   const rename = (from: string, to: string, options?: RawOptions): Promise<string> =>
     outcome(`POST ${to}?daos-rename=${encodeURIComponent(from)}`, { body: '', ...options });

@@ -76,7 +76,8 @@ export function Entries({ place, search, snapshots, isWritable, revision, onChan
             </th>
             <Heading rows={rows} column="name" label="Name" />
             <Heading rows={rows} column="size" label="Size" className="number size" />
-            <Heading rows={rows} column="modifiedMs" label="Modified" className="date" span={2} />
+            <Heading rows={rows} column="modifiedMs" label="Modified" className="date" />
+            <td className="mark" />
           </tr>
         </thead>
         <tbody>
@@ -146,13 +147,12 @@ interface HeadingProps {
   readonly column: Order['column'];
   readonly label: string;
   readonly className?: string;
-  readonly span?: number;
 }
 
-function Heading({ rows: { order, sortBy }, column, label, className, span }: HeadingProps): ReactNode {
+function Heading({ rows: { order, sortBy }, column, label, className }: HeadingProps): ReactNode {
   const direction = order?.isDescending ? 'descending' : 'ascending';
   return (
-    <th className={className} colSpan={span} aria-sort={order?.column === column ? direction : undefined}>
+    <th className={className} aria-sort={order?.column === column ? direction : undefined}>
       <button type="button" className="sort" aria-label={`Sort by ${label.toLowerCase()}`} onClick={() => sortBy(column)}>
         {label}
       </button>

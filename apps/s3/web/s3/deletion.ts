@@ -1,7 +1,10 @@
 import { S3Error, childrenOf, element, textOf, type Client } from './client';
-import { RESPONSE_ENTRIES, histories, isDirectory, keysBelow, type History, type Version } from './listing';
+import { histories, isDirectory, keysBelow, type History, type Version } from './listing';
 import { abortAll } from './unfinished';
 import { Tally, type Work } from './work';
+
+/** A request cannot be canceled, and reports no progress. */
+const BATCH_TARGETS_MAX = 200;
 
 /** A key, or one version of it. */
 interface Target {
@@ -78,7 +81,7 @@ async function deleteMany(client: Client, bucket: string, targets: readonly Targ
   const refused = await deleteEach(client, bucket, odd, tally, work);
   for (const rest = targets.filter(fitsXml); rest.length > 0;) {
     const objects = rest
-      .splice(0, RESPONSE_ENTRIES)
+      .splice(0, BATCH_TARGETS_MAX)
       .map(({ key, versionId }) => element('Object', [element('Key', key), ...(versionId ? [element('VersionId', versionId)] : [])]));
     const body = element('Delete', [element('Quiet', 'true'), ...objects]);
     const failures = childrenOf(await client.xml('POST', { bucket, query: { delete: '' }, body, signal: work.signal }), 'Error');
