@@ -129,14 +129,14 @@ describe('a rename through the gateway', () => {
     expect(await modeOf('/e')).toBe(0o700);
   });
 
-  it('moves 10,000 entries, and leaves more, and buckets with versioning, to a copy', async () => {
+  it('moves 5,000 entries, and leaves more, and buckets with versioning, to a copy', async () => {
     await dfs.mkdir('/many');
-    await forEachLimit(Array(10_000).keys(), 256, (i) => dfs.writeFile(`/many/${i}`, ''));
+    await forEachLimit(Array(5000).keys(), 256, (i) => dfs.writeFile(`/many/${i}`, ''));
     expect(await rename('many/', 'more/')).toBe('200');
     await put('more/last');
     expect(await rename('more/', 'many/')).toBe(COPY_REQUIRED);
     await dfs.mkdir('/long');
-    await forEachLimit(Array(8000).keys(), 256, (i) => dfs.writeFile(`/long/${String(i).padEnd(255, 'n')}`, ''));
+    await forEachLimit(Array(5000).keys(), 256, (i) => dfs.writeFile(`/long/${String(i).padEnd(255, 'n')}`, ''));
     expect(await rename('long/', 'other/')).toBe(COPY_REQUIRED);
     await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: 'Suspended' } });
     expect(await rename('more/last', 'last')).toBe(COPY_REQUIRED);

@@ -19,7 +19,7 @@ import { holdsKey } from './trees.js';
 import { versioningOf } from './versions/status.js';
 
 /** The commit lists all that was read, and has a limited size. */
-const ENTRIES_MAX = 10_000;
+const ENTRIES_MAX = 5000;
 /** What decides the kind of an entry, and access to it. */
 const CHECKED_FIELDS = new Fields([Xattr.acl, Xattr.link], false);
 
