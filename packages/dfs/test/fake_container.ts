@@ -62,7 +62,7 @@ export class FakeContainer implements Container {
   callsLeft = Infinity;
   /** Runs in each round trip, so that tests can mix up concurrent callers. */
   pause: () => Promise<void> = () => Promise.resolve();
-  private readonly hlc = new Hlc();
+  readonly hlc = new Hlc();
   private readonly store = new Map<string, FakeData>();
   private readonly props = new Map<string, string>([['layout_type', 'POSIX']]);
   private nextOid = 1n;

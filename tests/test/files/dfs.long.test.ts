@@ -223,7 +223,7 @@ describe('DFS', () => {
         const file = await dfs.open('/sparse', { create: true, exclusive: true, access: 'rw' });
         await file.write(Buffer.from('data'), chunk * file.chunkSize);
         await remove();
-        expect(await file.size()).toBe(0n);
+        expect(await file.array.getSize()).toBe(0n);
         await file.close();
       }
       await dfs.remove('/sparse');

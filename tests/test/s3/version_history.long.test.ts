@@ -67,6 +67,16 @@ describe('the version history', () => {
     expect((await dfsCheck(container)).leaked).toEqual([]);
   });
 
+  it('leaves no open file behind that reads as empty after a rollback', async () => {
+    await dfs.container.createSnapshot({ name: 'before' });
+    await dfs.writeFile('/later', 'text');
+    const file = await dfs.open('/later');
+    await dfs.remove('/later');
+    await daos(`container rollback tank ${Bucket} --snap before --force`);
+    const read = await file.read(Buffer.alloc(9), 0).catch(({ code }: { code: string }) => code);
+    expect([4, 'ESTALE']).toContain(read);
+  });
+
   it('is in backups, increments and clones, with the same IDs', async () => {
     const bucket = await fill();
     await dfs.container.createSnapshot({ name: 'full' });

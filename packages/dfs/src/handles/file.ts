@@ -279,7 +279,7 @@ export class DfsFile extends DfsHandle {
     const length = await this.readContent('read', async ({ tx, unlessDestroyed = false }) => {
       found.hasHoles = false;
       const holes = (): void => void (found.hasHoles = true);
-      const { bytesRead } = await this.array.read(ranges, into, tx ? { tx, onHoles: holes } : { unlessDestroyed, onHoles: holes });
+      const { bytesRead } = await this.array.read(ranges, into, { ...(tx && { tx }), unlessDestroyed, onHoles: holes });
       return { value: bytesRead, isComplete: bytesRead === into.length && !(found.hasHoles as boolean), hasData: bytesRead > 0 };
     });
     if (found.hasHoles) onHoles?.();

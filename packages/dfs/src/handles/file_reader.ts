@@ -65,7 +65,8 @@ export class FileReader {
       if (found.hasData) this.isEmpty = false;
       if (found.isComplete || fs.isSnapshot) return found.value;
       const removal = unlessDestroyed ? undefined : await this.removal();
-      if (removal !== undefined) return (await this.before(removal, syscall, (tx) => read({ tx }))).value;
+      // A rollback punches a removed file again, so it may have been gone already before the last punch.
+      if (removal !== undefined) return (await this.before(removal, syscall, (tx) => read({ tx, unlessDestroyed: true }))).value;
       if (!this.isSeen || performance.now() - this.seenMs > PUNCH_KEPT_MS) await this.confirm(syscall);
       else this.seenMs = Math.max(this.seenMs, beganMs);
       // A rollback can bring a removed file back after a read has found no data, and before it asks why.

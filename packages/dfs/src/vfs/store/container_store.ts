@@ -148,7 +148,12 @@ export class ContainerStore implements VfsStore {
 
   async sizeBefore(inode: Inode, removedAt: Epoch): Promise<bigint> {
     const array = this.array(inode);
-    return this.fs.beforeRemoval(array, removedAt, (tx) => array.getSize({ tx }));
+    return this.fs.beforeRemoval(array, removedAt, async (tx) => {
+      const size = await array.getSize({ tx });
+      // A rollback punches a removed file again, which was not empty then, but gone.
+      if (size === 0n) await array.read({ idx: 0n, nr: 1n }, Buffer.alloc(1), { tx, unlessDestroyed: true });
+      return size;
+    });
   }
 
   commit(commit: Commit): Promise<Committed> {
