@@ -74,9 +74,10 @@ class Replacement:
             raise
         return replacement
 
-    def follow_directory(self) -> None:
+    def follow_directory(self) -> Entry:
         """For a file that stays open for long: from now on, its directory may be renamed."""
         self._directory = self._mount.open_directory(posixpath.dirname(self._path))
+        return self._directory
 
     def publish(self) -> None:
         """Give the file its name. It stays open."""

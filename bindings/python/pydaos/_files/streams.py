@@ -147,7 +147,8 @@ class ReplacingWriter(Writer):
     """A file in mode "wb". The old one stays until the first `flush` or `close`, and for good if a write has failed by then."""
 
     def __init__(self, replacement: Replacement, buffer_size: int) -> None:
-        replacement.follow_directory()
+        self._directory = replacement.follow_directory()
+        _open_entries.add(self._directory)
         self._file = RawFile(replacement.entry, "wb")
         self._replacement: Replacement | None = replacement
         self._owner = os.getpid()
@@ -169,6 +170,7 @@ class ReplacingWriter(Writer):
             if self._replacement and os.getpid() == self._owner:
                 self._replacement.discard()
                 self._replacement = None
+            _open_entries.discard(self._directory)
 
 
 class DeferredWriter(Writer):
