@@ -1,4 +1,4 @@
-import { objectIdEquals } from '@daos/common';
+import { isDaosError, objectIdEquals } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
 import { canRemove, type KeyInfo, type User } from '@daos/dfs/keyspace';
 import { errorMessage, getLogger } from '@daos/gurt';
@@ -77,7 +77,8 @@ export class Expirer {
       await this.buckets
         .use(label, (bucket) => this.expire(label, bucket, backlog), { isPassing: true })
         .catch((error: unknown) => {
-          const isServed = !['NoSuchBucket', 'AccessDenied'].includes(toS3Error(error).code);
+          // It is busy while a copy or a rollback writes it.
+          const isServed = !isDaosError(error, 'BUSY') && !['NoSuchBucket', 'AccessDenied'].includes(toS3Error(error).code);
           if (isServed) backlog.add('error', `cannot be applied: ${errorMessage(error)}`);
         });
       this.report(label, backlog);
@@ -111,7 +112,7 @@ export class Expirer {
       if (!isUploadExpired(lifecycle.value, upload.key, upload.createdMs, Date.now(), this.dayMs) || !(await isInForce())) continue;
       await this.recorded({ operation: 'ExpireUpload', bucket: label, key: upload.key }, backlog, () => keyspace.abortUpload(upload));
     }
-    const addsMarkers = (await keyspace.versioning()) === 'enabled';
+    const addsMarkers = (await keyspace.versioning()) !== undefined;
     for await (const page of expiringKeys(keyspace, lifecycle.value, this.dayMs)) {
       if (!(await isInForce())) break;
       const due = page.filter(({ timeMs }) => timeMs <= Date.now());
