@@ -174,6 +174,19 @@ describe('allowances', () => {
     expect(pool.usedBytes).toBeLessThanOrEqual(30 * MIB);
   });
 
+  it('admit what frees space after a rollback has multiplied the use', async () => {
+    const pool = new Pool(8 * MIB, 1);
+    await pool.fill(0);
+    const { usage } = pool.targets[0]!;
+    usage.usedBytes += 500 * MIB;
+    const outcomes = new Set<string>();
+    for (let n = 0; n < 1000; n++) {
+      outcomes.add(await pool.write(0, 8 * KIB, { isFreeing: true }));
+      usage.usedBytes -= 100 * KIB;
+    }
+    expect([...outcomes]).toEqual(['ok']);
+  });
+
   it('admit what a client has acknowledged under a grant, and no more than that', async () => {
     const pool = new Pool(1024 * MIB, 1);
     const { allowance } = pool.targets[0]!;

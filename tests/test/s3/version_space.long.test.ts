@@ -118,6 +118,22 @@ describe('a bucket without space', () => {
     600_000,
   );
 
+  it('can lose an open file and the end of a sparse one, and be deleted', async () => {
+    await using made = await newBucket();
+    const { label, gateway, container } = made;
+    const dfs = await dfsMount(container, { posix: true });
+    await dfs.writeFile('/open', DATA);
+    await using sparse = await dfs.open('/sparse', { access: 'rw', create: true });
+    await sparse.write(DATA, 10 << 20);
+    await gateway.send('PUT /empty');
+    await temp.dmg(['pool', 'set-prop', label, 'space_rb:99,reclaim:disabled']);
+    await until(async () => (await gateway.outcome('DELETE /bucket/probe')) !== '204', 100);
+    await dfs.fs.session.renew();
+    await dfs.remove('/open');
+    await sparse.truncate(5 << 20);
+    expect([await sparse.size(), await gateway.outcome('DELETE /empty')]).toEqual([5n << 20n, '204']);
+  });
+
   it('loses its old versions to lifecycle rules, which report the markers that do not fit', async () => {
     await using made = await newBucket(['--lifecycle-day', '1']);
     const { label, gateway, bucket } = made;

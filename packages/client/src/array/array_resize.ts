@@ -1,4 +1,5 @@
 import { dcObjDkeysFrom, dcTxRun, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
+import { ObjFlag } from '@daos/object/rpc';
 
 import { hasCell, punchCells, removeChunk, writeZero } from './array_cells.js';
 import type { ArrayShape } from './array_chunks.js';
@@ -26,6 +27,8 @@ export async function setArraySize(dc: DcObject, shape: ArrayShape, size: bigint
           tx.abort();
           return chunks.slice(CHUNKS_MAX);
         }
+        // The new last cell may have to be written.
+        if ((chunks.at(-1) ?? 0n) > lastChunk(size, shape)) tx.intentFlag = ObjFlag.FREES;
         if (chunks.length === 0 && size === 0n) tx.abort();
         else await cutArray(dc, shape, size, chunks, { tx });
         return [];

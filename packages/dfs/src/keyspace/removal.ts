@@ -89,6 +89,7 @@ export class Remover {
       if (table && (await firstName(table.object, tx))) {
         throw new DfsError('ENOTEMPTY', 'close', '/', 'the container holds old versions or delete markers: delete them by their IDs');
       }
+      tx.intend('free');
       await entryChange(tx, fs.shared, ROOT_NAME, {}, [[Xattr.mark, closedMark(Date.now() + forMs)]]);
     });
   }

@@ -209,7 +209,15 @@ export class Session {
     const [at, monotonicMs, wallMs] = [leases.tick(), clock.monotonicMs(), clock.wallMs()];
     const values = { beat: littleEndian(own.count + 1n, 8), client: (this.usesLease && leases.client) || '' };
     const iods = Object.entries(values).flatMap(([akey, value]) => (value.length > 0 ? [{ akey, type: 'single' as const, value }] : []));
-    await object.update(undefined, own.dkey, iods, { flags: own.count > 0n ? Cond.DKEY_UPDATE : 0 });
+    const options = { flags: own.count > 0n ? Cond.DKEY_UPDATE : 0 };
+    await object.update(undefined, own.dkey, iods, options).catch((error: unknown) => {
+      if (!isDaosError(error, 'NOSPACE')) throw error;
+      // Removing an open file takes a session.
+      return this.container.runTx((tx) => {
+        tx.intend('free');
+        return object.update(tx, own.dkey, iods, options);
+      });
+    });
     [own.count, own.writtenAt, own.isUnread] = [own.count + 1n, at, own.lease?.level === LeaseLevel.EXCLUSIVE];
     own.trustedUntil = { monotonicMs: monotonicMs + SESSION_VALID_MS, wallMs: wallMs + SESSION_VALID_MS };
   }

@@ -112,9 +112,10 @@ export class Allowance implements Spent {
     if (this.fitsSlices(charge)) {
       this.admittedBytes += Math.max(KEYS_BYTES, bytes);
       if (this.ofQuota.isHalfSpent(this) || this.ofTotal.isHalfSpent(this)) void this.renew();
-    } else if (charge.isFreeing && !this.freeing.isSpent) this.freeing.spend(KEYS_BYTES + bytes);
-    else if (this.fitsReserve(charge)) this.reserveBytes -= KEYS_BYTES + bytes;
-    else if (isGranted && this.isFull && this.promisedBytes > 0) this.promisedBytes -= bytes;
+    } else if (this.fitsReserve(charge)) {
+      if (!charge.isFreeing) this.reserveBytes -= KEYS_BYTES + bytes;
+      else if (this.addsUse(charge)) this.freeing.spend(KEYS_BYTES + bytes);
+    } else if (isGranted && this.isFull && this.promisedBytes > 0) this.promisedBytes -= bytes;
     else return Promise.reject(this.failure(charge));
     return undefined;
   }
@@ -146,7 +147,7 @@ export class Allowance implements Spent {
   }
 
   private fitsReserve(charge: QuotaCharge): boolean {
-    if (charge.isFreeing) return !this.freeing.isSpent;
+    if (charge.isFreeing) return !this.freeing.isSpent || !this.addsUse(charge);
     return this.reserveBytes > 0 && charge.bytes <= ESSENTIAL_BYTES_MAX && (charge.isEssential || charge.amendsRecords?.() === true);
   }
 

@@ -15,6 +15,7 @@ export class FreeingReserve {
   isExceeded = false;
   private leftBytes = RESERVE_BYTES;
   private ceilingBytes = Infinity;
+  private usedBytes = 0;
 
   get isSpent(): boolean {
     return this.leftBytes <= 0;
@@ -27,7 +28,9 @@ export class FreeingReserve {
   observe({ usedBytes, targetCount }: QuotaState, isFull: boolean): void {
     const ceilingBytes = usedBytes * (1 + OVERSHOOT_SHARE) + targetCount * OVERSHOOT_BYTES_PER_TARGET;
     this.ceilingBytes = isFull ? Math.min(this.ceilingBytes, ceilingBytes) : Infinity;
-    this.isExceeded = usedBytes > this.ceilingBytes;
-    if (!this.isExceeded) this.leftBytes = RESERVE_BYTES;
+    // A rollback can take it beyond the ceiling. What was freed since may then be spent.
+    const earnedBytes = Math.min(usedBytes, this.usedBytes) <= this.ceilingBytes ? Infinity : Math.max(0, this.usedBytes - usedBytes);
+    this.leftBytes = Math.min(RESERVE_BYTES, this.leftBytes + earnedBytes);
+    [this.usedBytes, this.isExceeded] = [usedBytes, this.isSpent];
   }
 }
