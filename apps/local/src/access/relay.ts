@@ -33,7 +33,6 @@ export class Relay {
     private readonly wanted: string,
     private readonly ports: () => readonly number[],
     private readonly onStep?: (step: string) => void,
-    private readonly connectionsMax = CONNECTIONS_MAX,
   ) {}
 
   /** Resolves after the first attempt to listen, whatever its outcome. */
@@ -74,7 +73,7 @@ export class Relay {
     }
     for (const port of ports.filter((each) => !this.listeners.has(each))) {
       const listener = createServer(SOCKET_OPTIONS, (socket) => this.forward(socket, address, port)).on('error', () => undefined);
-      listener.maxConnections = this.connectionsMax;
+      listener.maxConnections = CONNECTIONS_MAX;
       listener.on('drop', () => this.refused(port));
       await once(listener.listen(port, address), 'listening');
       this.listeners.set(port, listener);
@@ -85,7 +84,7 @@ export class Relay {
     if (performance.now() < this.quietUntilMs) return;
     this.quietUntilMs = performance.now() + WARNING_INTERVAL_MS;
     const remedy = 'further clients wait until others end; for more, run daos_server on the network';
-    this.onStep?.(`WARNING: other hosts have ${this.connectionsMax} connections to port ${port}, which is the limit: ${remedy}`);
+    this.onStep?.(`WARNING: other hosts have ${CONNECTIONS_MAX} connections to port ${port}, which is the limit: ${remedy}`);
   }
 
   /** By `localAddress`, a server knows which address to give this caller for its engines. */
