@@ -20,6 +20,7 @@ describe('the table of actions', () => {
       'DeleteObjectVersion',
       'PutBucketVersioning',
       'PutLifecycleConfiguration',
+      'PutObjectTagging',
       'PutObjectVersionTagging',
     ]);
   });

@@ -131,6 +131,16 @@ trailer<</Root 1 0 R>>
     expect([await keys(), (await dfs.stat('/k')).mode & 0o777]).toEqual([['k'], 0o600]);
   });
 
+  it('does not copy and delete while versioning is suspended', async () => {
+    await put('k');
+    await s3.putBucketVersioning({ Bucket, VersioningConfiguration: { Status: 'Suspended' } });
+    await visit();
+    await command('Rename', 'k');
+    await says('cannot be done in one step');
+    await ui.dialog.getByLabel('New name').fill('new');
+    expect([await refusal('Copy and delete'), await keys()]).toEqual([expect.stringMatching(/would destroy earlier versions/), ['k']]);
+  });
+
   it('copies and deletes in a bucket with versioning, keeps a file that changes meanwhile, and continues', async () => {
     await keepVersions();
     await put('dir/', 'dir/a+b', 'dir/busy', 'dir/empty/', 'dir/stuck', 'other/k');

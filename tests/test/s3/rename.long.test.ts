@@ -9,6 +9,14 @@ const COPY_REQUIRED = '409 CopyRequired';
 describe('a rename through the gateway', () => {
   useGateways();
 
+  it('leaves a closed directory at the path that it guards in snapshots', async () => {
+    for (const key of ['open/k', 'top/closed/k']) await outcome(`PUT ${key}`, { body: 'text' });
+    await dfs.container.createSnapshot();
+    await dfs.chmod('/top/closed', 0o700);
+    const results = [await outcome('POST a/?daos-rename=top%2F'), await outcome('POST b/?daos-rename=open%2F')];
+    expect(results).toEqual([COPY_REQUIRED, '200']);
+  });
+
   const put = async (...all: string[]): Promise<void> => {
     for (const Key of all) await s3.putObject({ Bucket, Key, Body: Buffer.from(Key.endsWith('/') ? '' : Key) });
   };

@@ -60,6 +60,29 @@ describe('the history below a directory', () => {
     expect(await Promise.all(tries)).toEqual([DENIED, DENIED]);
   });
 
+  it('is not opened to the owner of the root, except for their own directories', async () => {
+    const { bucket, sight } = await shared();
+    const id = await bucket.put('own/k', 'old', { key: bob });
+    await bucket.put('own/k', 'new', { key: bob });
+    await dfs.chown('/', BOB, BOB);
+    await dfs.chmod('/hr', 0o700);
+    await Promise.all([dfs.rename('/hr', '/moved'), dfs.rename('/own', '/mine')]);
+    expect([await sight(), await outcome(`GET own/k?versionId=${id}`, { key: bob })]).toEqual([[DENIED, false], '200']);
+  });
+
+  it('can be emptied page by page, although each deletion restores a file of a mount', async () => {
+    await dfs.writeFile('/before', 'old');
+    const bucket = await enable();
+    await dfs.writeFile('/after', 'old');
+    for (const key of ['before', 'after']) await dfs.utimes(`/${key}`, 10n ** 18n).then(() => bucket.put(key, 'new'));
+    for (let next: Record<string, string> | undefined = {}; next;) {
+      const page = await bucket.page({ 'max-keys': '1', ...next });
+      await bucket.purge(page.versions);
+      next = page.next;
+    }
+    expect(await historyOf()).toEqual([]);
+  });
+
   it('keeps its readers while S3 prunes and makes the directory, and loses them with a later one', async () => {
     const { bucket, sight } = await shared();
     await bucket.delete('hr/sub/k');
@@ -119,6 +142,8 @@ describe('the history below a directory', () => {
     const rule = `<Status>Enabled</Status><Filter>${tag}</Filter><NoncurrentVersionExpiration><NoncurrentDays>1</NoncurrentDays></NoncurrentVersionExpiration>`;
     await outcome('PUT ?lifecycle', { body: `<LifecycleConfiguration><Rule>${rule}</Rule></LifecycleConfiguration>` });
     expect([await tagging(), await textOf('k', 'null')]).toEqual([DENIED, 'original']);
+    await bucket.put('new', '', { key, headers: { 'x-amz-tagging': 'junk=yes' } });
+    expect(await outcome('PUT new?tagging', { key, body: `<Tagging><TagSet>${tag}</TagSet></Tagging>` })).toBe(DENIED);
   });
 
   it('is listed with times that follow its order, whatever times a mount has set', async () => {

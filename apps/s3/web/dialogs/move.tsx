@@ -74,6 +74,9 @@ function MoveForm({ verb, targetOf, bucket, keys, onChange, onClose, children }:
       if (!needsCopy(error) || !mayCopy) throw error;
       await checkTarget(client, move);
     }
+    // The copy and the deletion would each destroy a null version.
+    if ((await versioningOf(client, bucket, signal)) === 'Suspended')
+      throw new Error('While versioning is suspended, this would destroy earlier versions. Enable versioning first.');
     begun.add(name);
     await copyAndDelete(client, move, tally, signal);
   };
@@ -101,7 +104,7 @@ function MoveForm({ verb, targetOf, bucket, keys, onChange, onClose, children }:
       {children}
       <p>
         {mayCopy
-          ? 'This cannot be done in one step: each file is copied, which takes space, and then deleted. The copies belong to you. If you cancel, some files have moved and others have not. '
+          ? 'This cannot be done in one step: each file is copied, which takes space, and then deleted. The copies belong to you, and their directories get the default permissions, so other users may see the names in them. If you cancel, some files have moved and others have not. '
           : 'Each item moves in one step. '}
         {versioning !== '' && 'Earlier versions stay under the old name. '}
         Nothing is replaced, and shared links to the old name stop working.

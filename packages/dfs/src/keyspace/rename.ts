@@ -84,7 +84,10 @@ export class Renamer {
     const apart = from.parents.findIndex((name, depth) => name !== to.parents[depth]);
     if (apart >= 0 && gainsReaders(entry, source.above.slice(apart + 1), user))
       throw needsCopy(from, 'it would leave a directory that keeps other users from reading it');
-    if (from.isDirectory) await this.requireMovableBelow(walk, move, entry);
+    // A snapshot's file is guarded by the directories that have its path now.
+    const hasClosed = from.isDirectory && (await this.requireMovableBelow(walk, move, entry));
+    if (hasClosed && (await this.fs.container.listSnapshots()).length > 0)
+      throw needsCopy(from, 'its closed directories keep other users from reading the snapshots of their files');
 
     const place = { folder: source.directory.object, name: Buffer.from(from.name, 'latin1') };
     const moved = await entryFetchWhole(place.folder, place.name, walk.tx);
@@ -97,9 +100,10 @@ export class Renamer {
     return source.directory;
   }
 
-  private async requireMovableBelow({ tx }: Walk, move: Move, top: Entry): Promise<void> {
+  /** Returns whether a directory of the tree keeps some users out. */
+  private async requireMovableBelow({ tx }: Walk, move: Move, top: Entry): Promise<boolean> {
     const { fs } = this;
-    let count = 0;
+    let [count, hasClosed] = [0, isClosed(top)];
     await walkTree<Entry>(top.inode.oid, {
       order: 'breadthFirst',
       async *list(oid) {
@@ -110,12 +114,18 @@ export class Renamer {
       },
       visit(entries, { path }) {
         count += entries.length;
+        hasClosed ||= entries.some(isClosed);
         if (count > ENTRIES_MAX) throw needsCopy(move.from, `a rename moves at most ${ENTRIES_MAX} entries`);
         const above = path.map(componentOf).join('');
         for (const entry of entries) requireMovable(move, path.at(-1) ?? top, entry, above + componentOf(entry));
       },
     });
+    return hasClosed;
   }
+}
+
+function isClosed(entry: Entry): boolean {
+  return kindOf(entry) === 'directory' && ((entry.inode.mode & 0o055) !== 0o055 || entry.acl !== undefined);
 }
 
 /** A refusal names only the top, because the user may not be allowed to list what is below it. */

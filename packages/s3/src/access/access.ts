@@ -179,7 +179,8 @@ export class Access {
   private mayPurge(action: Action): boolean {
     const selectsByTags = ({ isEnabled, noncurrent, tags }: LifecycleRule): boolean =>
       isEnabled && noncurrent !== undefined && tags.length > 0;
-    return ACTIONS[action].risk === 'purgesByRule' && this.settings.lifecycle?.value.some(selectsByTags) === true;
+    const isOfStored = this.call.exchange.query.has('tagging');
+    return ACTIONS[action].risk === 'purgesByRule' && isOfStored && this.settings.lifecycle?.value.some(selectsByTags) === true;
   }
 
   private aclsAllow(actor: Identity, action: Action): boolean {

@@ -13,7 +13,7 @@ export type Risk =
   | 'publishes'
   /** It destroys a version for good. */
   | 'purges'
-  /** As `purges`, where a lifecycle rule selects noncurrent versions by their tags. */
+  /** As `purges`, if it tags what is stored already, and a lifecycle rule selects noncurrent versions by their tags. */
   | 'purgesByRule'
   /** As a setting, which outlives the key and ignores its limits, it can destroy versions, or give objects readers. */
   | 'purgesBySetting'
@@ -49,7 +49,7 @@ export const ACTIONS = {
   DeleteObjectVersionTagging: onObject('write', 'replaces'),
   PutObject: onObject('write', 'replaces'),
   PutObjectAcl: onObject('write', 'publishes'),
-  PutObjectTagging: onObject('write', 'replaces'),
+  PutObjectTagging: onObject('write', 'purgesByRule'),
   DeleteObject: onObject('write', 'replaces'),
   DeleteObjectTagging: onObject('write', 'replaces'),
   AbortMultipartUpload: onObject('write', 'replaces'),

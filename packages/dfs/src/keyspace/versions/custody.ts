@@ -4,7 +4,7 @@
 import { objectIdEquals, type ObjectId } from '@daos/common';
 
 import { S_IFDIR, decodeOid, encodeOid, littleEndian } from '../../layout.js';
-import { Access, permits, type Permissions } from '../../rules/access.js';
+import type { Permissions } from '../../rules/access.js';
 import type { Entry } from '../entries.js';
 import { barrierOf, permissionsOf, type Barrier } from '../exposure.js';
 import { laterFormat } from './status.js';
@@ -73,9 +73,8 @@ function isKept(custody: Custody | undefined, directory: Entry | undefined): boo
   return !custody.holder || (directory !== undefined && objectIdEquals(custody.holder, directory.inode.oid));
 }
 
-/** Stands for a directory that was lost. It admits the owner of the root, if the directory has done so. */
-function closed(former: Permissions, root: Permissions | undefined): Permissions {
-  const { uid = 0, gid = 0 } = root?.inode ?? {};
-  const owner = permits({ uid, gid, gids: [gid] }, former, Access.SEARCH) ? { uid, gid } : { uid: 0, gid: 0 };
+/** Stands for a directory that was lost. It admits a user who owned it and owns the root, such as the only user of a system. */
+function closed({ inode }: Permissions, root: Permissions | undefined): Permissions {
+  const owner = inode.uid === root?.inode.uid ? { uid: inode.uid, gid: inode.gid } : { uid: 0, gid: 0 };
   return { inode: { mode: S_IFDIR | 0o700, ...owner }, acl: undefined };
 }

@@ -8,12 +8,11 @@ import { fetchEntries, isKeyOf, type Entry } from '../entries.js';
 import { parseKey, type KeyPath } from '../key.js';
 import { findKey, type Paths, type Walk } from '../paths.js';
 import { currentInfo, infosIn } from '../sizes.js';
-import { Chain, identified, markerAbove, type Identified } from './chain.js';
+import { Chain, identified, markerAbove } from './chain.js';
 import { readKept, type GuardedLocation, type Kept, type VersionInfo } from './kept.js';
 import { custodiesOf } from './key_tree.js';
 import { SlotList, type Slot } from './slot_list.js';
 import { historyTop, versioningOf } from './status.js';
-import { nsOf } from './times.js';
 import { NULL_VERSION, cursorAt, timeOf } from './version_id.js';
 
 const DIRECTORIES_IN_FLIGHT = 16;
@@ -77,7 +76,10 @@ export async function readVersions(fs: FileSystem, paths: Paths, cursors: readon
       const info = infos[i];
       const current = info && identified(info, versioning, list);
       const own = kept.splice(0, slots.length).filter((one) => one !== undefined);
-      const versions = versionsOf(list, current && { info: current, position: positionIn(list, current) }, own, { below, isWhole });
+      const versions = versionsOf(list, current && { info: current, position: list.positionFor(current.stamp.address) }, own, {
+        below,
+        isWhole,
+      });
       return { versions, below: isWhole ? undefined : slots.at(-1)?.position };
     });
   });
@@ -90,18 +92,14 @@ export function positionOf(fs: FileSystem, paths: Paths, key: string, id: string
     const [chain, { entry, location }] = await Promise.all([Chain.of(fs, walk, path), findKey(walk, path, ROOT_USER)]);
     if (!chain) return undefined;
     const [kept, info, slots] = await Promise.all([chain.find(location, id), currentInfo(fs, location, entry, walk.tx), chain.slots()]);
-    const current = info && identified(info, chain.versioning, slots);
+    const current = info && (await chain.identify(info));
     if (kept) return kept.slot.position;
-    if (current?.version.id === id) return positionIn(slots, current);
+    if (current?.version.id === id) return slots.positionFor(current.stamp.address);
     if (id === NULL_VERSION) return undefined;
     // Such an ID was above all that are in the history.
     return timeOf(id) === 0n ? slots.positionFor(id) : timeOf(id);
   };
   return unless(['EINVAL', 'ENAMETOOLONG'], paths.read(read));
-}
-
-function positionIn(list: SlotList, { stamp, version }: Identified): bigint {
-  return list.positionFor(stamp.address, nsOf(version.sinceMs));
 }
 
 interface Positioned {

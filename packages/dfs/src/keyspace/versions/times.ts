@@ -15,10 +15,15 @@ export function nsOf(timeMs: number): bigint {
   return BigInt(timeMs) * NS_PER_MS;
 }
 
-/** Of a current version. `floor` is the newest position in the history. The mtime counts only while it is the one that the keyspace has set. */
-export function sinceMsOf({ stamp, mtimeNs, ctimeNs }: KeyInfo, isNull: boolean, floor = 0n): number {
-  const isOwn = mtimeNs <= ctimeNs && (isNull || (stamp !== undefined && mtimeNs > timeOf(stamp.address) - STAMP_LAG_NS));
-  return isOwn && mtimeNs > floor ? msOf(mtimeNs) : sinceMsAbove(msOf(ctimeNs), floor);
+/**
+ * Of a current version. `floor` is the newest position in the history. The mtime counts only while it is the one that the keyspace has set,
+ * and the time of a stamp only if the file has not come from another key since a later version.
+ */
+export function sinceMsOf({ stamp, mtimeNs, ctimeNs }: KeyInfo, predatesVersioning: boolean, floor = 0n): number {
+  const stampNs = stamp && timeOf(stamp.address);
+  const isOwn = mtimeNs <= ctimeNs && (predatesVersioning || (stampNs !== undefined && mtimeNs > stampNs - STAMP_LAG_NS));
+  const timeNs = isOwn ? mtimeNs : (stampNs ?? 0n);
+  return timeNs > floor ? msOf(timeNs) : sinceMsAbove(msOf(ctimeNs), floor);
 }
 
 export function sinceMsAbove(timeMs: number, floor: bigint): number {
