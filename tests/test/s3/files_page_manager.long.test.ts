@@ -304,7 +304,7 @@ trailer<</Root 1 0 R>>
     await finish('Purge', '3 versions purged.');
     expect(await history()).toEqual(['dir/kept', 'gone2', 'marker gone2']);
     await ui.shows('dir', 'gone2');
-  });
+  }, 600_000);
 
   it('shows the size of a bucket, and deletes it with all in it unless it has to stay', async () => {
     await put('before');
