@@ -134,7 +134,7 @@ const CLUSTER_EVENT = unaryMethod('/mgmt.MgmtSvc/ClusterEvent', ClusterEventReq,
 
   it('links to the page for files of a gateway', async () => {
     const gateway = { url: 'http://127.0.0.1:9000', webUrl: 'http://127.0.0.1:9001/', isServing: true };
-    await page.route('**/api/host', (route) => route.fulfill({ json: { disks: [], gateway, problems: [] } }));
+    await page.route('**/api/host', (route) => route.fulfill({ json: { disks: [{ path: '/disk', state: 'ok' }], gateway, problems: [] } }));
     await page.reload();
     expect(await region('Gateway').getByRole('link').getAttribute('href')).toBe(gateway.webUrl);
     await page.unrouteAll();
