@@ -187,7 +187,7 @@ class DaosFileSystem(AbstractFileSystem):  # type: ignore[misc]  # fsspec has no
             mount.remove(inner)
         except OSError as error:
             if error.errno == errno.ENOTEMPTY and not self.ls(path):
-                error.strerror = "the directory holds unfinished files (.pydaos-*.tmp); once no program writes there, use rm(recursive=True)"
+                error.strerror = "it holds unfinished files (.pydaos-*.tmp); once no program writes there, use rm(recursive=True)"
             raise
 
     def rm_file(self, path: str) -> None:

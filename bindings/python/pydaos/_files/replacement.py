@@ -45,7 +45,7 @@ class Replacement:
 
     @classmethod
     def overwriting(cls, mount: Mount, path: str, creation: Creation) -> Replacement | None:
-        """One with the effect of a write in place: it follows symbolic links, and keeps the permissions, owner, layout and extended attributes.
+        """One with the effect of a write in place: it follows symbolic links, and keeps the permissions, owner, layout and attributes.
 
         None for what a rename cannot stand in for: a file with several hard links, and any entry that is no file.
         """

@@ -252,10 +252,10 @@ export class DfsFile extends DfsHandle {
   }
 
   protected override async statOf(inode: Inode | Promise<Inode>, tx?: Tx, small?: SmallArray): Promise<DfsStat> {
-    const read: ContentRead<Omit<SmallArray, 'content'>> = async (options) => ({
-      value: await this.array.stat(options),
-      isComplete: false,
-    });
+    const read: ContentRead<Omit<SmallArray, 'content'>> = async (options) => {
+      const value = await this.array.stat(options);
+      return { value, isComplete: false, hasData: value.size > 0n };
+    };
     const [own, array] = await Promise.all([inode, small ?? (tx ? this.array.stat({ tx }) : this.reader.read('stat', read))]);
     return statOfFile(own, array, this.chunkSize);
   }
