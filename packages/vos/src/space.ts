@@ -19,6 +19,8 @@ export const SPACE_PER_VALUE_BYTES = 256;
 const REBUILD_PERCENT_MAX = 99;
 /** These may use what is set aside. */
 const SYSTEM_FLAGS = VosFlag.CRIT | VosFlag.REMOVE;
+/** Of the system's reserve, what no update that adds to the use can take. */
+const PUNCH_SHARE = 1 / 3;
 const NO_ROOM = { index: 0, file: 0 };
 
 /** Bytes that clients may still use of each tier. */
@@ -188,6 +190,7 @@ export class IndexSpace {
   checkUpdate(indexBytes: number, fileBytes: number, flags: number, room = this.room): void {
     this.checkPending(indexBytes, fileBytes);
     if (flags & SYSTEM_FLAGS) return this.checkIndex(indexBytes);
+    if (flags & VosFlag.FREEING) return this.checkIndex(indexBytes + this.reserveBytes * PUNCH_SHARE);
     if (this.umem.shortage) throw this.umem.shortage;
     const extra = this.extraRoom(flags);
     const index = room.index - indexBytes + extra.index;

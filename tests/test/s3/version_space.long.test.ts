@@ -1,5 +1,5 @@
 // Buckets at a quota, and in a full pool.
-import { daosInit, type Container, type Daos } from '@daos/client';
+import { daosInit, type Container, type Daos, type Transaction } from '@daos/client';
 import { dfsMount } from '@daos/dfs';
 import { seededRandom, type Random } from '@daos/gurt';
 import { seedsOf, until } from '@daos/gurt/testing';
@@ -133,6 +133,39 @@ describe('a bucket without space', () => {
     await sparse.truncate(5 << 20);
     expect([await sparse.size(), await gateway.outcome('DELETE /empty')]).toEqual([5n << 20n, '204']);
   });
+
+  it.each([
+    ['a pool', 'free', 2000],
+    ['a total quota', undefined, 0],
+  ] as const)(
+    'can be emptied after a program has filled %s with keys that only pass for removals',
+    async (_, intent, size) => {
+      await using made = await newBucket();
+      const { label, bucket, container } = made;
+      for (let i = 0; i < 40; i++) await bucket.put(`k${i % 20}`, DATA.subarray(0, 2000));
+      if (intent) await temp.dmg(['pool', 'set-prop', label, 'space_rb:99,reclaim:disabled']);
+      else await container.setProps({ total_quota: '1MiB' });
+      const object = container.objOpen(container.generateOid({ hi: 0n, lo: await container.allocOids(1) }, 0, { class: 'SX' }), {
+        mode: 'rw',
+      });
+      let count = 0;
+      const add = async (tx: Transaction) => {
+        tx.intend(intent);
+        for (let i = 0; i < 50; i++)
+          await object.update(tx, `${'k'.repeat(1000)}${count++}`, [{ akey: 'a', type: 'single', value: DATA.subarray(0, size) }]);
+      };
+      while (
+        await container.runTx(add).then(
+          () => true,
+          () => false,
+        )
+      );
+      if (!intent) expect((await container.usage()).usedBytes).toBeLessThan(12 << 20);
+      await bucket.purge((await bucket.list()).versions);
+      expect((await bucket.list()).versions).toEqual([]);
+    },
+    400_000,
+  );
 
   it('loses its old versions to lifecycle rules, which report the markers that do not fit', async () => {
     await using made = await newBucket(['--lifecycle-day', '1']);

@@ -9,6 +9,9 @@ import type { Admitted, ObjTarget } from './target.js';
 /** The type, and the user's bits, in the high word of an object ID. */
 const IDENTITY_MASK = 0xff00_0000_ffff_ffffn;
 
+/** What a quota counts for a key beside its name. */
+const KEY_BYTES = 128;
+
 /** What an update writes in one shard. */
 export type ShardUpdate = Pick<VosUpdate, 'oid' | 'flavours' | 'dkey' | 'iods'>;
 
@@ -23,11 +26,18 @@ export class Charge implements QuotaCharge {
   ) {}
 
   get isEssential(): boolean {
-    return this.isReplacementOrLock;
+    return this.isReplacementOrLock || this.bytes === 0;
   }
 
   get isFreeing(): boolean {
-    return this.bytes === 0 || (this.write.input.head.flags & ObjFlag.FREES) !== 0;
+    return (this.write.input.head.flags & ObjFlag.FREES) !== 0 || (this.bytes === 0 && !this.addsUse(() => undefined));
+  }
+
+  get keyBytes(): number {
+    return this.updates.reduce(
+      (sum, { dkey, iods }) => iods.reduce((own, { akey }) => own + KEY_BYTES + akey.length, sum + dkey.length),
+      0,
+    );
   }
 
   get isGranted(): boolean {

@@ -13,6 +13,8 @@ export const VosFlag = {
   /** Written by a rebuild: leaves the part of the space that is kept for it out of account. */
   REBUILD: 1 << 20,
   FETCH_CSUM: 1 << 21,
+  /** Not in DAOS: as `CRIT`, but it adds to the use, so it leaves a part of that space to the modifications that do not. */
+  FREEING: 1 << 27,
   /** Not in DAOS: its client holds a grant for it, so it may use the space that grants reserve. */
   GRANTED: 1 << 28,
 } as const;

@@ -19,7 +19,9 @@ const WAIT_MS = 3000;
 /** A modification that stores something on a target. */
 export interface QuotaCharge {
   readonly bytes: number;
-  /** Its client has declared that it only serves to free space. It has a reserve of its own. */
+  /** The most that its keys take. */
+  readonly keyBytes?: number;
+  /** It only punches what exists, or its client has declared that it serves to free space. It has a reserve of its own. */
   readonly isFreeing?: boolean;
   /** It is a lock, or replaces keys, as a rename does. If it is small, it passes at the quota too, out of a reserve. */
   readonly isEssential: boolean;
@@ -113,8 +115,9 @@ export class Allowance implements Spent {
       this.admittedBytes += Math.max(KEYS_BYTES, bytes);
       if (this.ofQuota.isHalfSpent(this) || this.ofTotal.isHalfSpent(this)) void this.renew();
     } else if (this.fitsReserve(charge)) {
-      if (!charge.isFreeing) this.reserveBytes -= KEYS_BYTES + bytes;
-      else if (this.addsUse(charge)) this.freeing.spend(KEYS_BYTES + bytes);
+      const spentBytes = bytes + Math.max(KEYS_BYTES, charge.keyBytes ?? 0);
+      if (!charge.isFreeing) this.reserveBytes -= spentBytes;
+      else if (this.addsUse(charge)) this.freeing.spend(spentBytes);
     } else if (isGranted && this.isFull && this.promisedBytes > 0) this.promisedBytes -= bytes;
     else return Promise.reject(this.failure(charge));
     return undefined;

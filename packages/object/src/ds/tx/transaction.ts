@@ -109,8 +109,7 @@ async function serveOperations(
     make: (dtx) => {
       // readers ask all shards, and only the leader knows until then
       dtx.mustCommitNow = true;
-      const isFreeing = mayUseReserve(container, input.head, tx, own, modifications);
-      return make(container, dtx, steps, spaceFlagsOf(input.head) | (isFreeing ? VosFlag.CRIT : 0));
+      return make(container, dtx, steps, spaceFlagsOf(input.head) | reserveFlagOf(container, input.head, tx, own, modifications));
     },
     modifies,
     reads,
@@ -126,13 +125,14 @@ async function serveOperations(
   return write.run(task);
 }
 
-/** Whether it shares the reserve of punches. Clients up to 0.7.0 declare no intent, so a replacement that adds no use does too. */
-function mayUseReserve(container: VosObjects, { flags }: ObjHead, tx: TxParts, own: readonly TxPart[], steps: readonly TxStep[]): boolean {
+/** How much of the reserve of punches it may use. Clients up to 0.7.0 declare no intent, so a replacement that adds no use may too. */
+function reserveFlagOf(container: VosObjects, { flags }: ObjHead, tx: TxParts, own: readonly TxPart[], steps: readonly TxStep[]): number {
   const isDeclared = (flags & ObjFlag.FREES) !== 0;
-  if (!isDeclared && !tx.isReplacement) return false;
+  if (!isDeclared && !tx.isReplacement) return 0;
   const bytes = own.reduce((sum, { op, value }) => sum + (isUpdate(op) ? value.length : 0), 0);
-  if (isDeclared) return bytes <= FREEING_BYTES_MAX;
-  return bytes <= REWRITTEN_BYTES_MAX && steps.every(({ update }) => !update || container.addsUse?.(update) === false);
+  if (bytes > (isDeclared ? FREEING_BYTES_MAX : REWRITTEN_BYTES_MAX)) return 0;
+  const addsUse = steps.some(({ update }) => update !== undefined && container.addsUse?.(update) !== false);
+  return !addsUse ? VosFlag.CRIT : isDeclared ? VosFlag.FREEING : 0;
 }
 
 async function make(container: VosObjects, dtx: DtxHandle, steps: readonly TxStep[], spaceFlags: number): Promise<void> {
