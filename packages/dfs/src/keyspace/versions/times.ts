@@ -1,4 +1,4 @@
-// When a version became the latest of its key. Clients order versions by that time, so it never falls from one version to the next,
+// When a version became the latest of its key. Clients order versions by that time, so it rises from one version to the next,
 // whatever times a mount has given the files.
 import type { KeyInfo } from '../annotation.js';
 import { timeOf } from './version_id.js';
@@ -23,7 +23,7 @@ export function sinceMsOf({ stamp, mtimeNs, ctimeNs }: KeyInfo, predatesVersioni
   const stampNs = stamp && timeOf(stamp.address);
   const isOwn = mtimeNs <= ctimeNs && (predatesVersioning || (stampNs !== undefined && mtimeNs > stampNs - STAMP_LAG_NS));
   const timeNs = isOwn ? mtimeNs : (stampNs ?? 0n);
-  return timeNs > floor ? msOf(timeNs) : sinceMsAbove(msOf(ctimeNs), floor);
+  return msOf(timeNs) > msOf(floor) ? msOf(timeNs) : sinceMsAbove(msOf(ctimeNs), floor);
 }
 
 export function sinceMsAbove(timeMs: number, floor: bigint): number {
