@@ -94,6 +94,17 @@ describe('the history below a directory', () => {
     expect(await sight()).toEqual([DENIED, false]);
   });
 
+  it('passes to a directory of a mount, once S3 has written into that', async () => {
+    const { bucket, sight } = await shared();
+    await bucket.delete('hr/sub/k');
+    await dfs.mkdir('/hr');
+    await bucket.put('hr/new', '');
+    expect(await sight()).toEqual(['200', true]);
+    await dfs.chmod('/hr', 0o700);
+    await dfs.rename('/hr', '/moved');
+    expect([await sight(), await outcome('GET hr/sub/k?versionId=null')]).toEqual([[DENIED, false], '404 NoSuchVersion']);
+  });
+
   it('is restored and copied without the readers that it had once', async () => {
     const { bucket, id } = await shared();
     await dfs.chmod('/hr', 0o700);

@@ -20,7 +20,7 @@ import type { Staged } from './unnamed.js';
 import { Chain } from './versions/chain.js';
 import type { Copy } from './versions/copies.js';
 import type { Kept } from './versions/kept.js';
-import { replaceCustodian } from './versions/key_tree.js';
+import { adoptVacant, replaceCustodian } from './versions/key_tree.js';
 import { idOf, newStamp, withStamp, type Stamp } from './versions/version_id.js';
 
 const UMASK = 0o022;
@@ -183,7 +183,10 @@ export class Publisher {
     const reached = await walk.to(path.parents, user, path.key);
     const isLikelyFree = reached.missing.length > 0 || !reached.directory.isBeingOverwritten;
     const mayGuess = walk.mayGuess && isLikelyFree && !path.isDirectory && !chain?.isSuspended;
-    const isAssumedFree = mayGuess && !(await chain?.hasHistory());
+    const [hasHistory] = chain
+      ? await Promise.all([mayGuess && chain.hasHistory(), adoptVacant(walk, change, path.parents, reached.above)])
+      : [];
+    const isAssumedFree = mayGuess && !hasHistory;
     const proposed = proposedId === undefined || chain?.isSuspended ? undefined : { address: proposedId, isNull: false };
     if (!chain || isAssumedFree) {
       return {

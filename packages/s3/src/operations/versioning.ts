@@ -59,10 +59,7 @@ export async function earlyVersionHeaders({ bucket }: BucketCall, proposedId: st
 
 /** For a request that needs an object, and has found nothing or a delete marker. */
 export function absence(marker: KeyInfo | undefined, versionId: string | undefined): S3Error {
-  if (!marker) {
-    const isOfKey = versionId === undefined || versionId === NULL_VERSION;
-    return isOfKey ? noSuchKey() : new S3Error('NoSuchVersion', 'The key has no such version.');
-  }
+  if (!marker) return versionId === undefined ? noSuchKey() : new S3Error('NoSuchVersion', 'The key has no such version.');
   const headers = { ...versionHeaders(marker.version), 'last-modified': lastModifiedOf(marker).toUTCString() };
   if (versionId === undefined) return new S3Error('NoSuchKey', 'The latest version of the key is a delete marker.', headers);
   return new S3Error('MethodNotAllowed', 'The version is a delete marker, which can only be deleted.', { ...headers, allow: 'DELETE' });

@@ -8,6 +8,7 @@ import type { FileSystem } from '../../file_system.js';
 import type { Change } from '../../namespace/change.js';
 import { Fields, intact, lookUp } from '../../namespace/lookup.js';
 import { firstName } from '../../namespace/walk.js';
+import { decodeImplicitMark } from '../annotation.js';
 import { queued } from '../blocks.js';
 import { Xattr, type Entry } from '../entries.js';
 import type { ByteString, KeyPath } from '../key.js';
@@ -49,6 +50,16 @@ export async function replaceCustodian(
   if (!(await versioningOf(walk))) return;
   const { directory, missing } = await reach(walk, names.map(withSlash));
   if (missing.length === 0) await setMark(change, directory.entry, changedMark(change, directory.entry, from, to));
+}
+
+/** For a write below directories that a mount may have made: they take over the paths that are vacant. */
+export async function adoptVacant(walk: Walk, change: Change, parents: readonly ByteString[], above: readonly Entry[]): Promise<void> {
+  const depthMax = above.findLastIndex(({ mark }) => !decodeImplicitMark(mark));
+  if (depthMax < 1) return;
+  for (const [depth, own] of (await reach(walk, parents.slice(0, depthMax).map(withSlash))).above.entries()) {
+    const isVacant = depth > 0 && own.mark !== undefined && !decodeCustody(own.mark)?.holder;
+    if (isVacant) await setMark(change, own, changedMark(change, own, above[depth], above[depth]?.inode.oid));
+  }
 }
 
 /** Of the paths of a key's directories, below the root. */
