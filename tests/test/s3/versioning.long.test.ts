@@ -196,7 +196,7 @@ describe('with versioning', () => {
       ...['current/k deleted*', 'current/k=4', 'current/k=3', 'current/k=2', 'current/k=1'],
       ...['spared/gone deleted*', 'spared/k=4*', 'spared/k=3', 'spared/k=2', 'spared/k=1'],
     ];
-    await until(async () => (await bucket.list()).versions.length <= left.length && (await keys()).length === 2, 200);
+    await until(async () => (await keys()).length === 2 && (await bucket.list()).versions.length <= left.length, 200);
     expect(await Promise.all(hasty.map((one) => one.stop()))).toEqual([0, 0]);
     expect([await historyOf(), await leaked()]).toEqual([left, []]);
   });
