@@ -87,7 +87,7 @@ export class FileCalls {
   }
 
   async readHeld(): Promise<Uint8Array | undefined> {
-    return this.held?.readFile();
+    return this.held && readToEnd(this.held);
   }
 
   async writeHeld(data: Uint8Array): Promise<void> {
@@ -99,6 +99,13 @@ export class FileCalls {
     this.held = undefined;
     await held?.close();
   }
+}
+
+/** Linux returns the bytes before a failing page, and the error to the next read. Node's `readFile` takes that short read for the end. */
+export async function readToEnd(file: promises.FileHandle): Promise<Buffer> {
+  const parts: Buffer[] = [];
+  for (let part = await file.readFile(); part.length > 0; part = await file.readFile()) parts.push(part);
+  return Buffer.concat(parts);
 }
 
 async function writeAll(file: promises.FileHandle, received: Uint8Array, offset: number): Promise<void> {

@@ -8,7 +8,7 @@ import type * as client from '@daos/client';
 import type * as dfs from '@daos/dfs';
 
 import type { Place } from './access.js';
-import { FileCalls, type FileSystem } from './file_calls.js';
+import { FileCalls, readToEnd, type FileSystem } from './file_calls.js';
 
 export interface Request {
   readonly id: number;
@@ -35,11 +35,18 @@ function textOf(error: unknown): string {
   return code === 'EIO' && cause instanceof Error ? `${String(error)} (${cause.message})` : String(error);
 }
 
+async function readWhole(path: string): Promise<Buffer> {
+  await using file = await promises.open(path);
+  return await readToEnd(file);
+}
+
+const kernelFs = { ...promises, readFile: readWhole } as unknown as FileSystem;
+
 function onMount(root: string): Serve {
-  const current = new FileCalls(promises, root);
+  const current = new FileCalls(kernelFs, root);
   return (request) => {
     const snapshot = request.place?.snapshot;
-    return call(snapshot === undefined ? current : new FileCalls(promises, join(root, '.snapshots', snapshot)), request);
+    return call(snapshot === undefined ? current : new FileCalls(kernelFs, join(root, '.snapshots', snapshot)), request);
   };
 }
 
