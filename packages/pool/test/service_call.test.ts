@@ -71,6 +71,17 @@ describe('call of a replicated service', () => {
     expect(cart.seen.length).toBeGreaterThan(2);
   });
 
+  it('waits for the group map of an engine that has just started, unless that map is trusted', async () => {
+    const starting = () => {
+      const cart: FakeCart = new FakeCart((rank) => (cart.seen.length <= 4 ? new DaosError('OOG') : done(1, rank)));
+      return peer(cart, [0, 2, 3]);
+    };
+    const clock = new ManualClock();
+    const call = (to: ServicePeer) => runUntil(clock, dcRsvcCall({ ...to, clock }, ECHO, UUID_NIL, { n: 0 }));
+    expect(await call(starting())).toMatchObject({ body: { n: 1 } });
+    await expect(call({ ...starting(), trustsGroup: true })).rejects.toMatchObject({ der: 'NOTREPLICA' });
+  });
+
   it('does not try again when the connections of the caller are closed', async () => {
     const cart = Object.assign(
       new FakeCart(() => {

@@ -26,6 +26,8 @@ export class LeaderSearch {
   private next: number;
   /** Tries since a leader has last replied, or the ranks were last doubted. */
   private misses = 0;
+  /** Ranks that were dropped because the caller's group map lacked them, and have not replied since. */
+  readonly outsiders = new Set<number>();
 
   constructor(
     ranks: readonly number[],
@@ -93,12 +95,14 @@ export class LeaderSearch {
     this.misses++;
     if (transport) {
       if (transport.der === 'OOG') {
+        this.outsiders.add(asked);
         this.delete(asked);
         return 'rechoose';
       }
       this.error(asked, false);
       return transport.der === 'INVAL' || isUnknownRpc(transport) ? 'proceed' : 'rechoose';
     }
+    this.outsiders.delete(asked);
     if (status === NOTLEADER) {
       this.error(asked, true);
       if (hint) this.adopt(asked, hint, false);

@@ -26,6 +26,8 @@ export interface ServicePeer {
   readonly search: LeaderSearch;
   /** Asks the management service for the ranks of the replicas when all known ones are used up, or none knows a leader. */
   readonly findRanks?: (() => Promise<readonly number[]>) | undefined;
+  /** Without `findRanks`: a rank that the group map lacks is gone. Otherwise it is asked again, since an engine serves before it has that map. */
+  readonly trustsGroup?: boolean;
   /** A rank was not at its known address: the engine may have restarted on another port. */
   readonly onMisaddressed?: (() => void) | undefined;
   /** Of pauses and deadlines. */
@@ -166,14 +168,14 @@ class ServiceCall<Req, Rep> {
 
   /** When all known ranks are used up, the management service names others for the next try. */
   private async choose(): Promise<number> {
-    const { search, findRanks } = this.peer;
+    const { search, findRanks, trustsGroup } = this.peer;
     try {
       const rank = search.choose();
       this.resolveDoubt();
       return rank;
     } catch (error) {
-      if (!isDaosError(error, 'NOTREPLICA') || !findRanks) throw error;
-      search.reset(await findRanks());
+      if (!isDaosError(error, 'NOTREPLICA') || (!findRanks && (trustsGroup || search.outsiders.size === 0))) throw error;
+      search.reset(findRanks ? await findRanks() : [...search.outsiders]);
       this.rankFailures.add(error);
       throw error;
     }

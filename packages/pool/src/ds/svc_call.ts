@@ -24,6 +24,7 @@ export async function svcAnswer<Req, Rep>(
     cart: system.caller,
     hlc: xs.hlc,
     pool: pool.poolUuid,
+    trustsGroup: true,
     search: system.withLeader(pool.poolUuid, new LeaderSearch(pool.svcRanks)),
   };
   return dcRsvcCall(peer, rpc, UUID_NIL, body, { timeoutMs: pool.timeoutMs });
