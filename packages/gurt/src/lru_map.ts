@@ -2,7 +2,7 @@ import { LRUCache } from 'lru-cache';
 
 import { assert } from './assert.js';
 
-/** A map that keeps the `limit` most recently used entries. */
+/** A map that keeps the most recently used entries, up to a total weight of `limit`. */
 export class LruMap<K, V> {
   /** The values are boxed, because the cache takes `undefined` for a deletion. */
   private readonly entries: LRUCache<NonNullable<K>, readonly [V]>;
@@ -19,13 +19,16 @@ export class LruMap<K, V> {
     // with `max`, an empty cache would take the memory of a full one
     this.entries = new LRUCache<NonNullable<K>, readonly [V]>({
       maxSize: limit,
-      sizeCalculation: () => 1,
       ...(onEvict && { disposeAfter }),
     });
   }
 
   get size(): number {
     return this.entries.size;
+  }
+
+  get weight(): number {
+    return this.entries.calculatedSize;
   }
 
   /** The value, which becomes the most recently used. */
@@ -42,8 +45,9 @@ export class LruMap<K, V> {
     return this.entries.has(key as NonNullable<K>);
   }
 
-  set(key: K, value: V): void {
-    this.entries.set(key as NonNullable<K>, [value]);
+  /** `weight` is a positive integer of at most `limit`. */
+  set(key: K, value: V, weight = 1): void {
+    this.entries.set(key as NonNullable<K>, [value], { size: weight });
   }
 
   delete(key: K): boolean {
