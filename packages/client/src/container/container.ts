@@ -20,6 +20,7 @@ import {
   dcObjMaxEpochs,
   dcObjOpen,
   dcTxRun,
+  dcReaderSessionOpen,
   dcSessionOpen,
   type DcObject,
   type DumpedValue,
@@ -61,6 +62,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
   private oids: { readonly handle: Uuid; next: bigint; left: number } | undefined;
   private allocating: Promise<void> | undefined;
   private session: LeaseSession | undefined;
+  private readerSession: LeaseSession | undefined;
   private knownNames: ContainerNames | undefined;
 
   constructor(
@@ -231,6 +233,11 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     return (this.session ??= dcSessionOpen(this.dc, ARRAY_AKEY));
   }
 
+  readerLeaseSession(): LeaseSession {
+    this.check();
+    return (this.readerSession ??= dcReaderSessionOpen(this.dc, ARRAY_AKEY));
+  }
+
   async txOpen(options: TxOptions = {}): Promise<Transaction> {
     this.check();
     return new ClientTransaction(new DcTx(this.dc, txOptionsOf(options)));
@@ -288,7 +295,7 @@ export class ClientContainer extends ClientContainerMetadata implements Containe
     this.check();
     this.closed = true;
     this.onClose(this);
-    await this.session?.close();
+    await Promise.all([this.session?.close(), this.readerSession?.close()]);
     await dcContClose(this.dc);
   }
 

@@ -235,6 +235,8 @@ export interface Container extends ContainerMetadata, AsyncDisposable {
    * sends nothing until it is used, and ends with the handle. Not a stable interface.
    */
   leaseSession(): LeaseSession;
+  /** As `leaseSession`, for a cache that only reads: the modifications of this client recall its leases too. Not a stable interface. */
+  readerLeaseSession?(): LeaseSession;
   /** A new chooser of IDs for arrays whose first chunk is stored with a key of another object. No RPC. Not a stable interface. */
   nearIds?(): NearIds;
   /** As `queryMaxEpoch` of each object, with one RPC per target. Undefined where that call is needed instead. Not a stable interface. */

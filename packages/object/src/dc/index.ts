@@ -39,7 +39,7 @@ export {
   type SessionTransport,
 } from './session/lease_session.js';
 export type { SpaceNeeds } from './session/space_grants.js';
-export { dcSessionOpen } from './session/transport.js';
+export { dcReaderSessionOpen, dcSessionOpen } from './session/transport.js';
 export type { ObjFetched, ObjFetchOptions } from './shard_fetch.js';
 export { dcObjDump, type DumpedValue } from './small/dump.js';
 export { dcObjMaxEpochs } from './small/epochs.js';

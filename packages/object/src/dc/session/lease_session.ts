@@ -216,6 +216,11 @@ export class LeaseSession {
     return Math.max(0, leftMs);
   }
 
+  /** For how much longer what was read after the tick `at` is certain to be current, unless the lease is recalled; 0 if not now. */
+  coversForMs(lease: ObjectLease, at: number): number {
+    return at > lease.heldSince ? this.heldForMs(lease, LeaseLevel.SHARED) : 0;
+  }
+
   /** False when asking for the level is known to be futile for now. */
   mayGet(lease: ObjectLease, level: LeaseLevel): boolean {
     return level <= lease.refusedLevel || this.clock.monotonicMs() >= lease.refusedUntilMs;

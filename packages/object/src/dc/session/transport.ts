@@ -1,5 +1,5 @@
 import { targetTag, type RpcCaller, type RpcDef } from '@daos/cart';
-import { DaosError, Retry, isDaosError, objectIdClass, type Epoch, type ObjectId, type Uuid } from '@daos/common';
+import { DaosError, Retry, isDaosError, objectIdClass, uuidGenerate, type Epoch, type ObjectId, type Uuid } from '@daos/common';
 import { isExcluded } from '@daos/common/internal';
 import type { DcCont } from '@daos/container/dc';
 import { systemClock } from '@daos/gurt';
@@ -33,13 +33,19 @@ const NO_OBJECT = { hi: 0n, lo: 0n };
 
 /** Opens a lease session on a container handle. It contacts a target when it first needs it. `akey`: the array whose end `acquire` reports. */
 export function dcSessionOpen(cont: DcCont, akey: Uint8Array): LeaseSession {
-  return new LeaseSession(systemClock, new CartTransport(cont, akey));
+  return new LeaseSession(systemClock, new CartTransport(cont, akey, clientIdOf(cont)));
+}
+
+/** As `dcSessionOpen`, under an identity of its own: this client's modifications recall its leases, however late they arrive. */
+export function dcReaderSessionOpen(cont: DcCont, akey: Uint8Array): LeaseSession {
+  return new LeaseSession(systemClock, new CartTransport(cont, akey, uuidGenerate()));
 }
 
 class CartTransport implements SessionTransport {
   constructor(
     private readonly cont: DcCont,
     private readonly akey: Uint8Array,
+    readonly client: Uuid,
   ) {}
 
   get mapVersion(): number {
@@ -48,10 +54,6 @@ class CartTransport implements SessionTransport {
 
   get handle(): Uuid {
     return this.cont.handle;
-  }
-
-  get client(): Uuid {
-    return clientIdOf(this.cont);
   }
 
   now(): Epoch {
@@ -119,7 +121,7 @@ class CartTransport implements SessionTransport {
     const { cont } = this;
     const { pool } = cont;
     const { rank, target } = placeOf(id);
-    const head = requestHead(cont, clientIdOf(cont), NO_OBJECT, this.mapVersion, { shard: 0, flags: 0, apiFlags: 0, dtiHlc });
+    const head = requestHead(cont, this.client, NO_OBJECT, this.mapVersion, { shard: 0, flags: 0, apiFlags: 0, dtiHlc });
     try {
       const { output } = await via.call({ rank, tag: targetTag(target) }, rpc, make(head), {
         timeoutMs: waitMs + REPLY_TIMEOUT_MS,

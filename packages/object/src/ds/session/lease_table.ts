@@ -97,6 +97,8 @@ class Leased {
 export class LeaseTable {
   private readonly sessions = new Map<string, Session>();
   private readonly objects = new Map<bigint, Map<string, Leased>>();
+  /** Those of them of which a dkey was leased exclusively. A read of any other object need not look at the leases of its dkeys. */
+  private readonly withExclusiveDkeys = new Set<bigint>();
   private readonly ranges = new Map<bigint, Session>();
   /** Oldest first; without those that were recalled to make space. */
   private readonly evictable = new Set<Grant>();
@@ -145,7 +147,7 @@ export class LeaseTable {
     const owner = this.ranges.get(key.oid.lo);
     if (owner && !owner.is(caller)) this.claim(owner, key.oid);
     let blockers: Session[] | undefined;
-    for (const leased of this.overlapping(key)) {
+    for (const leased of this.overlapping(key, keep !== LeaseLevel.NONE)) {
       if (keep === LeaseLevel.NONE) leased.awaitedUntilMs = 0;
       for (const grant of leased.grants.values()) {
         if (grant.level <= keep || grant.session.is(caller)) continue;
@@ -186,12 +188,13 @@ export class LeaseTable {
     const grant = this.grantOf(session, key);
     const granted = lower(level, grant.limit);
     if (granted > grant.level) grant.level = granted;
+    if (key.dkey && granted === LeaseLevel.EXCLUSIVE) this.withExclusiveDkeys.add(objectIdToKey(key.oid));
     return granted;
   }
 
   /** True shortly after an exclusive lease on the key has ended: changes that were buffered under it may have recent epochs. */
   wasJustReturned(key: LeaseKey): boolean {
-    for (const { returnedUntilMs } of this.overlapping(key)) if (this.clock.monotonicMs() < returnedUntilMs) return true;
+    for (const { returnedUntilMs } of this.overlapping(key, true)) if (this.clock.monotonicMs() < returnedUntilMs) return true;
     return false;
   }
 
@@ -307,12 +310,14 @@ export class LeaseTable {
     return grant;
   }
 
-  private overlapping({ oid, dkey }: LeaseKey): readonly Leased[] {
-    const keys = this.objects.get(objectIdToKey(oid));
+  /** `isRead`: keys that have only had shared leases may be left out. */
+  private overlapping({ oid, dkey }: LeaseKey, isRead = false): readonly Leased[] {
+    const number = objectIdToKey(oid);
+    const keys = this.objects.get(number);
     if (!keys) return NOT_LEASED;
-    if (!dkey) return Array.from(keys.values());
+    if (!dkey && (!isRead || this.withExclusiveDkeys.has(number))) return Array.from(keys.values());
     const whole = keys.get('');
-    const own = keys.size > (whole ? 1 : 0) ? keys.get(textOf(dkey)) : undefined;
+    const own = dkey && keys.size > (whole ? 1 : 0) ? keys.get(textOf(dkey)) : undefined;
     if (whole) return own ? [whole, own] : [whole];
     return own ? [own] : NOT_LEASED;
   }
@@ -376,7 +381,9 @@ export class LeaseTable {
       this.unheld.delete(leased);
       const number = objectIdToKey(leased.key.oid);
       const keys = this.objects.get(number);
-      if (keys?.delete(leased.name) && keys.size === 0) this.objects.delete(number);
+      if (!keys?.delete(leased.name) || keys.size > 0) continue;
+      this.objects.delete(number);
+      this.withExclusiveDkeys.delete(number);
     }
     if (COSTLY_ASSERTS) this.checkGrants();
     this.waiters = [];
