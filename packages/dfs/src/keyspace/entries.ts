@@ -59,8 +59,13 @@ export async function fetchEntry(fs: FileSystem, directory: DaosObject, name: Bu
 }
 
 /** Most entries are files, so only directories are read again with all attributes. Each entry is read at a moment of its own. */
-export async function fetchListed(fs: FileSystem, directory: DaosObject, names: readonly Buffer[]): Promise<(Entry | undefined)[]> {
-  const entries = await fetchEntries(fs, directory, names, undefined, FILE_FIELDS);
+export async function fetchListed(
+  fs: FileSystem,
+  directory: DaosObject,
+  names: readonly Buffer[],
+  link?: ArrayLink,
+): Promise<(Entry | undefined)[]> {
+  const entries = await fetchEntries(fs, directory, names, undefined, FILE_FIELDS, link);
   const again = names.filter((_, i) => entries[i] && isDirectory(entries[i].inode));
   const directories = await fetchEntries(fs, directory, again, undefined);
   return entries.map((entry) => (entry && isDirectory(entry.inode) ? directories.shift() : entry));

@@ -1,6 +1,6 @@
 export { canRead, canRemove, type KeyInfo } from './annotation.js';
 export { KEY_BYTES_MAX } from './key.js';
-export { INLINE_BYTES_MAX, Keyspace, collect, type OpenKey } from './keyspace.js';
+export { INLINE_BYTES_MAX, Keyspace, collect, type KeyOpenOptions, type OpenKey } from './keyspace.js';
 export type { ListRequest, ListResult } from './listing.js';
 export type { User } from '../rules/access.js';
 export { exposureOfAll, exposureOfCopy, formerBarriers, type Exposure } from './exposure.js';
@@ -10,3 +10,4 @@ export type { ListedVersion } from './versions/key_versions.js';
 export type { VersioningStatus } from './versions/status.js';
 export { NULL_VERSION, isVersionId, proposeVersionId } from './versions/version_id.js';
 export type { Part, Upload } from './upload_records.js';
+export { CACHE_BYTES_MIN, CacheBudget } from './cache/cache_budget.js';

@@ -1,5 +1,6 @@
 import type { Container, Tx } from '@daos/client';
 import type { Epoch } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import type { Dfs } from '../dfs.js';
 import { DfsError } from '../error.js';
@@ -11,6 +12,9 @@ import { Access, requireAccess, type User } from '../rules/access.js';
 import { annotateKey, type AnnotateOptions } from './annotate.js';
 import { decodeAnnotation, type KeyInfo } from './annotation.js';
 import { BLOCK_BYTES, readBlocks, type Chunks } from './blocks.js';
+import type { CacheBudget } from './cache/cache_budget.js';
+import { cachedKey } from './cache/cached_key.js';
+import { KeyCache } from './cache/key_cache.js';
 import { kindOf, type Entry } from './entries.js';
 import type { Exposure } from './exposure.js';
 import { parseKey } from './key.js';
@@ -29,6 +33,7 @@ import { Deleter, type Deleted, type Deletion } from './versions/deletion.js';
 import { findVersion } from './versions/find.js';
 import { VersionPage, type VersionListRequest, type VersionListResult } from './versions/listing.js';
 import { setVersioning, versioningOf, type VersioningStatus } from './versions/status.js';
+import { NULL_VERSION } from './versions/version_id.js';
 
 /** Content up to this size, and up to one chunk, is stored by the commit that names it. */
 export const INLINE_BYTES_MAX = 256 * 1024;
@@ -36,7 +41,7 @@ export const INLINE_BYTES_MAX = 256 * 1024;
 /** One version of a key. Close it. */
 export interface OpenKey {
   readonly info: KeyInfo;
-  /** All of a small file that was opened with `isWhole`. */
+  /** All of a small file that was opened with `isWhole`, or is cached. It must not be modified. */
   readonly content?: Buffer | undefined;
   /** A block is valid until the next one is requested. ESTALE when the version is gone. */
   read(offset: number, length: number): AsyncIterable<Buffer> | Iterable<Buffer>;
@@ -46,6 +51,8 @@ export interface OpenKey {
 export interface KeyOpenOptions {
   /** The caller will read all of it, so a small file is read at once. */
   readonly isWhole?: boolean;
+  /** The caller will read none of it. */
+  readonly isInfoOnly?: boolean;
   /** By default the latest version. */
   readonly versionId?: string | undefined;
   /** A delete marker is returned, without data. By default it counts as absent. */
@@ -58,6 +65,14 @@ interface Version {
   readonly inode: Inode;
   readonly at: Epoch;
   readonly content: Buffer | undefined;
+  readonly current: { readonly entry: Entry; readonly above: readonly Entry[] } | undefined;
+}
+
+export interface KeyspaceOptions {
+  /** Mounts this snapshot, which is read-only. */
+  readonly snapshot?: Epoch;
+  /** Keys that are read repeatedly are kept within it, except for those of a snapshot. A container handle can have one such keyspace. */
+  readonly cache?: CacheBudget | undefined;
 }
 
 export interface PutRequest extends Pick<Publication, 'proposedId'> {
@@ -92,10 +107,16 @@ export class Keyspace {
   private readonly deleter: Deleter;
   private readonly uploads: Uploads;
   private readonly index: NameIndex;
+  private readonly cache: KeyCache | undefined;
 
-  private constructor(private readonly dfs: Dfs) {
+  private constructor(
+    private readonly dfs: Dfs,
+    budget: CacheBudget | undefined,
+  ) {
     const fs = (this.fs = dfs.fs);
-    this.index = new NameIndex(fs);
+    const leases = budget && !fs.isSnapshot ? fs.container.readerLeaseSession?.() : undefined;
+    this.cache = budget && leases && new KeyCache(fs, leases, budget);
+    this.index = new NameIndex(fs, this.cache);
     this.paths = new Paths(fs, this.index);
     this.publisher = new Publisher(fs);
     this.remover = new Remover(fs, this.paths);
@@ -105,9 +126,9 @@ export class Keyspace {
     if (fs.writable) fs.orphans.start();
   }
 
-  /** The container stays the caller's. A snapshot is read-only. Throws what `dfsMount` throws. */
-  static async mount(container: Container, options: { readonly snapshot?: Epoch } = {}): Promise<Keyspace> {
-    return new Keyspace(await dfsMount(container, options));
+  /** The container stays the caller's. Throws what `dfsMount` throws. */
+  static async mount(container: Container, { cache, ...options }: KeyspaceOptions = {}): Promise<Keyspace> {
+    return new Keyspace(await dfsMount(container, options), cache);
   }
 
   /** As the container was opened. */
@@ -138,10 +159,14 @@ export class Keyspace {
   async open(
     key: string,
     user: User,
-    { isWhole = false, versionId, findsMarker = false }: KeyOpenOptions = {},
+    { isWhole = false, isInfoOnly = false, versionId, findsMarker = false }: KeyOpenOptions = {},
   ): Promise<OpenKey | undefined> {
     const { fs } = this;
     const path = parseKey(key);
+    const cache = versionId === undefined ? this.cache : undefined;
+    const cached = cache && cachedKey(cache, path, user);
+    // Data that is not cached has to be read at an epoch at which a target has seen this version.
+    if (cached && (cached.content || isInfoOnly)) return openedInMemory(cached.info, isInfoOnly ? undefined : cached.content);
     const found = await this.paths.read(async (walk): Promise<Version | undefined> => {
       const { tx } = walk;
       let content: Buffer | undefined;
@@ -150,10 +175,16 @@ export class Keyspace {
       const link = isWhole ? FileLink.CONTENT : FileLink.STAT;
       const version = await findVersion(fs, walk, { path, user, versionId, link, readAhead: isWhole ? readAhead : undefined });
       if (!version || (version.info.version?.isMarker && !findsMarker)) return undefined;
-      const { entry, info } = version;
+      const { entry, info, above } = version;
       if (!info.version?.isMarker) requireAccess(user, entry, Access.READ, key);
-      return { info, inode: entry.inode, at: tx.epoch, content: content?.length === info.size ? content : undefined };
+      const current = above && !path.isDirectory && info.version?.id !== NULL_VERSION ? { entry, above } : undefined;
+      return { info, inode: entry.inode, at: tx.epoch, content: content?.length === info.size ? content : undefined, current };
     });
+    if (cache && found?.current && (isInfoOnly || found.info.size <= INLINE_BYTES_MAX)) {
+      const { entry, above } = found.current;
+      cache.missed(entry, isInfoOnly ? 0 : found.info.size);
+      for (const directory of above) cache.missed(directory);
+    }
     return found && this.opened(found);
   }
 
@@ -228,7 +259,7 @@ export class Keyspace {
   }
 
   async list(user: User, request: ListRequest): Promise<ListResult> {
-    return new ListingPage(this.fs, this.index, user, request).read(this.paths);
+    return new ListingPage(this.fs, this.index, user, request, this.cache).read(this.paths);
   }
 
   /** Without versioning, each key has the one version `null`. */
@@ -300,18 +331,19 @@ export class Keyspace {
   }
 
   async close(): Promise<void> {
+    this.cache?.close();
     await this.dfs.umount();
   }
 
   private opened({ info, inode, at, content }: Version): OpenKey {
+    if (content) return openedInMemory(info, content);
     const close = info.size > BLOCK_BYTES ? this.fs.orphans.hold(info.oid) : () => Promise.resolve();
     const read: OpenKey['read'] = (offset, length) => {
       if (length === 0) return [];
-      if (content) return [content.subarray(offset, offset + length)];
       const reader = new VersionReader(this.fs, this.fs.openFileArray(inode, 'ro'), info, at);
       return readBlocks(offset, length, (into, from) => reader.read(into, from));
     };
-    return { info, content, read, close };
+    return { info, read, close };
   }
 
   /** Fails before any data is stored if the commit would. Returns the directory that decides the class and chunk size. */
@@ -328,6 +360,14 @@ export class Keyspace {
   private async managesUploads({ uid }: User): Promise<boolean> {
     return uid === 0 || uid === (await this.rootUid());
   }
+}
+
+function openedInMemory(info: KeyInfo, content: Buffer | undefined): OpenKey {
+  const read: OpenKey['read'] = (offset, length) => {
+    assert(content, 'a key that was opened for its information is not read');
+    return length === 0 ? [] : [content.subarray(offset, offset + length)];
+  };
+  return { info, content, read, close: () => Promise.resolve() };
 }
 
 /** As much as the annotation says that the file has, if that is little. */

@@ -2,9 +2,13 @@ import type { DaosObject } from '@daos/client';
 import { forEachLimit } from '@daos/gurt';
 
 import type { FileSystem } from '../file_system.js';
+import { FileLink } from '../namespace/lookup.js';
 import { Access, permits, requireAccess, type User } from '../rules/access.js';
 import { NO_CONTENT, infoOf, type KeyInfo, type Location } from './annotation.js';
 import { queued } from './blocks.js';
+import { mayList } from './cache/cached_key.js';
+import type { EntryFact } from './cache/facts.js';
+import type { KeyCache } from './cache/key_cache.js';
 import { fetchEntry, fetchListed, kindOf, type Entry } from './entries.js';
 import { KEY_BYTES_MAX, fromByteString, isName, toByteString, type ByteString } from './key.js';
 import { lowerBound, type NameIndex } from './name_index.js';
@@ -55,7 +59,13 @@ interface Child {
   readonly key: ByteString;
   readonly entry: Entry;
   readonly parent: Pick<Place, 'object' | 'above'>;
-  readonly name: Buffer;
+  /** Of a cached file, as it was together with its entry. */
+  readonly stat?: EntryFact['stat'] | undefined;
+}
+
+interface Start {
+  readonly place: Place;
+  readonly own: Child | undefined;
 }
 
 interface Contents extends Place {
@@ -83,6 +93,7 @@ export class ListingPage {
     private readonly index: NameIndex,
     private readonly user: User,
     private readonly request: ListRequest,
+    private readonly cache?: KeyCache,
   ) {
     this.prefix = toByteString(request.prefix);
     this.delimiter = toByteString(request.delimiter);
@@ -91,20 +102,11 @@ export class ListingPage {
 
   /** EACCES when the directory of the prefix is not readable. Those below it that are not are left out. */
   async read(paths: Paths): Promise<ListResult> {
-    const { prefix, user, request } = this;
+    const { prefix, request } = this;
     const names = prefix.split('/');
     const namePrefix = names.pop() ?? '';
     const key = prefix.slice(0, prefix.length - namePrefix.length);
-    const start = await paths.read(async (walk) => {
-      if (!names.every(isName)) return undefined;
-      const { directory, above, missing } = await walk.to(names, user, request.prefix);
-      if (missing.length > 0) return undefined;
-      requireAccess(user, directory.entry, Access.READ, request.prefix);
-      const { holder, dkey: name } = directory.entry;
-      const entry = key !== '' && namePrefix === '' ? await fetchEntry(this.fs, holder, name, walk.tx) : undefined;
-      const own = entry?.annotation && { key, entry, parent: { object: holder, above: above.slice(0, -1) }, name };
-      return { place: { object: directory.object, key, above }, own };
-    });
+    const start = names.every(isName) ? await this.startOf(paths, names, key, key !== '' && namePrefix === '') : undefined;
     if (start && request.limit > 0) {
       if (start.own) this.add(start.own);
       await this.visit(await this.contentsOf(start.place), namePrefix);
@@ -116,6 +118,27 @@ export class ListingPage {
       prefixes: page.filter((item) => typeof item === 'string').map(fromByteString),
       next: last === undefined ? undefined : fromByteString(typeof last === 'string' ? last : last.key),
     };
+  }
+
+  /** The directory with this key, and with `isListed` its own key if it is one. */
+  private async startOf(paths: Paths, names: readonly ByteString[], key: ByteString, isListed: boolean): Promise<Start | undefined> {
+    const { fs, user, request, cache } = this;
+    const start = (above: readonly Entry[], object: DaosObject, entry: Entry | undefined): Start => ({
+      place: { object, key, above },
+      own: isListed && entry?.annotation ? { key, entry, parent: { object: entry.holder, above: above.slice(0, -1) } } : undefined,
+    });
+    const cached = cache?.path(names);
+    const last = cached?.at(-1);
+    if (cached && last && mayList(user, cached)) return start(cached, fs.openDirectoryObject(last.inode.oid), last);
+    const found = await paths.read(async (walk) => {
+      const { directory, above, missing } = await walk.to(names, user, request.prefix);
+      if (missing.length > 0) return undefined;
+      requireAccess(user, directory.entry, Access.READ, request.prefix);
+      const { holder, dkey } = directory.entry;
+      return start(above, directory.object, isListed ? await fetchEntry(fs, holder, dkey, walk.tx) : undefined);
+    });
+    for (const directory of found?.place.above ?? []) cache?.missed(directory);
+    return found;
   }
 
   private get isFull(): boolean {
@@ -177,13 +200,17 @@ export class ListingPage {
 
   /** Leaves out names that are gone, or have no key. */
   private async childrenOf(parent: Place, names: readonly ByteString[]): Promise<Child[]> {
-    const dkeys = names.map((name) => Buffer.from(name, 'latin1'));
-    const entries = await fetchListed(this.fs, parent.object, dkeys);
+    const { cache } = this;
+    const facts = names.map((name) => cache?.entry(parent.object.oid, name));
+    const dkeys = names.filter((_, i) => !facts[i]).map((name) => Buffer.from(name, 'latin1'));
+    const fetched = (await fetchListed(this.fs, parent.object, dkeys, FileLink.STAT)).values();
     const children: Child[] = [];
-    dkeys.forEach((name, i) => {
-      const [entry, path] = [entries[i], parent.key + (names[i] ?? '')];
+    names.forEach((name, i) => {
+      const [entry, path] = [facts[i]?.entry ?? fetched.next().value, parent.key + name];
       const kind = entry && kindOf(entry);
-      if (entry && kind !== 'other') children.push({ key: kind === 'directory' ? `${path}/` : path, entry, parent, name });
+      if (!entry || kind === 'other') return;
+      if (!facts[i]) cache?.missed(entry);
+      children.push({ key: kind === 'directory' ? `${path}/` : path, entry, parent, stat: facts[i]?.stat });
     });
     return children;
   }
@@ -257,25 +284,26 @@ export class ListingPage {
     return true;
   }
 
-  /** Sizes take one RPC per target. A file that may have been replaced since its entry was read is read again with it. */
+  /** Sizes that did not come with their entries take one RPC per target. A file that may have been replaced since its entry was read is read again with it. */
   private async infosOf(children: readonly Child[]): Promise<KeyInfo[]> {
     const { fs } = this;
-    const files = children.filter(({ entry }) => kindOf(entry) === 'file');
+    const files = children.filter(({ entry, stat }) => !stat && !entry.small && kindOf(entry) === 'file');
     // Targets report the present state of an object, which is not that of a snapshot.
     const states = fs.isSnapshot ? [] : await fs.container.leaseSession().statesOf(files.map(({ entry }) => entry.inode.oid));
     const doubted: [number, Child][] = [];
     let file = 0;
     const infos = children.map((child, i): KeyInfo | undefined => {
       const { entry } = child;
-      if (kindOf(entry) === 'directory') return infoOf(locationOf(child), entry, NO_CONTENT);
-      const state = states[file++];
-      const info = state && infoOf(locationOf(child), entry, fs.openFileArray(entry.inode, 'ro').statOf(state));
+      if (child.stat || kindOf(entry) === 'directory') return infoOf(locationOf(child), entry, child.stat ?? NO_CONTENT);
+      const state = entry.small ? undefined : states[file++];
+      const stat = entry.small ?? (state && fs.openFileArray(entry.inode, 'ro').statOf(state));
+      const info = stat && infoOf(locationOf(child), entry, stat);
       if (!info || info.isAnnotationStale || (info.size === 0 && info.epoch !== 0n)) doubted.push([i, child]);
       return info;
     });
     await forEachLimit(doubted, STATS_IN_FLIGHT, async ([i, child]) => {
       infos[i] = await fs.read(async (tx) => {
-        const entry = await fetchEntry(fs, child.parent.object, child.name, tx);
+        const entry = await fetchEntry(fs, child.parent.object, child.entry.named.name, tx);
         return entry && kindOf(entry) === 'file' ? currentInfo(fs, locationOf(child), entry, tx) : undefined;
       });
     });

@@ -1,7 +1,7 @@
 import { isUtf8 } from 'node:buffer';
 
-import { LeaseLevel, type DaosObject, type ObjectLease } from '@daos/client';
-import { objectIdToKey, type Epoch } from '@daos/common';
+import { LeaseLevel, type DaosObject, type ObjectLease, type Tx } from '@daos/client';
+import { objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import { LruMap, forEachLimit } from '@daos/gurt';
 
 import type { FileSystem } from '../file_system.js';
@@ -72,7 +72,11 @@ export class NameIndex {
   private readonly cache = new LruMap<bigint, Sorted>(DIRECTORIES_CACHED_MAX + 1);
   private readonly removals = new Set<NameChange>();
 
-  constructor(private readonly fs: FileSystem) {}
+  /** `keys` keeps the names of small directories. */
+  constructor(
+    private readonly fs: FileSystem,
+    private readonly keys?: { names(directory: ObjectId): readonly ByteString[] | undefined; missedNames(directory: DaosObject): void },
+  ) {}
 
   /** Leaves out names that are not UTF-8. `listing` identifies the pages that belong together. */
   async namesOf(directory: DaosObject, listing: string | undefined): Promise<readonly ByteString[]> {
@@ -99,16 +103,12 @@ export class NameIndex {
   }
 
   /** Undefined unless one round trip returns all names. */
-  async fewNamesOf(directory: DaosObject): Promise<ByteString[] | undefined> {
+  async fewNamesOf(directory: DaosObject): Promise<readonly ByteString[] | undefined> {
     if (this.cache.has(objectIdToKey(directory.oid))) return undefined;
-    const names: ByteString[] = [];
-    let unfinished = 0;
-    await forEachLimit(directory.layout().groups.keys(), GROUPS_IN_FLIGHT, async (group) => {
-      const page = await directory.listDkeys(undefined, { group, limit: FIRST_PAGE_NAMES });
-      addNames(names, page.items);
-      if (page.next) unfinished++;
-    });
-    return unfinished > 0 ? undefined : names.sort();
+    const cached = this.keys?.names(directory.oid);
+    const names = cached ?? (await readFewNames(directory, undefined));
+    if (names && !cached) this.keys?.missedNames(directory);
+    return names;
   }
 
   private note({ directory, name, isAdded }: NameChange): void {
@@ -123,7 +123,7 @@ export class NameIndex {
     if (!lease) return false;
     const leases = this.fs.container.leaseSession();
     if (lease.heldSince < verifiedAt && !leases.holds(lease, LeaseLevel.SHARED)) await leases.renew(lease, LeaseLevel.SHARED);
-    return lease.heldSince < verifiedAt && leases.holds(lease, LeaseLevel.SHARED);
+    return leases.coversForMs(lease, verifiedAt) > 0;
   }
 
   private async verify(directory: DaosObject, sorted: Sorted): Promise<void> {
@@ -167,6 +167,18 @@ export class NameIndex {
       this.cache.delete(id);
     }
   }
+}
+
+/** Undefined unless one round trip returns all names. */
+export async function readFewNames(directory: DaosObject, tx: Tx | undefined): Promise<ByteString[] | undefined> {
+  const names: ByteString[] = [];
+  let unfinished = 0;
+  await forEachLimit(directory.layout().groups.keys(), GROUPS_IN_FLIGHT, async (group) => {
+    const page = await directory.listDkeys(tx, { group, limit: FIRST_PAGE_NAMES });
+    addNames(names, page.items);
+    if (page.next) unfinished++;
+  });
+  return unfinished > 0 ? undefined : names.sort();
 }
 
 /**

@@ -25,6 +25,8 @@ export interface FoundVersion {
   readonly entry: Entry;
   /** It may be a delete marker. */
   readonly info: KeyInfo;
+  /** The directories of a current version. */
+  readonly above?: readonly Entry[];
 }
 
 /** The latest version costs no request for the history if it is a file with an ID. EACCES when the user cannot reach the version. */
@@ -44,7 +46,7 @@ export async function findVersion(fs: FileSystem, walk: Walk, query: VersionQuer
   const [current] = entry ? await Promise.all([currentInfo(fs, location, entry, walk.tx), readAhead?.(entry)]) : [];
   if (!entry || !current) return chain && findMarker(chain, location, query);
   const info = chain ? await chain.identify(current) : current;
-  return versionId === undefined || versionId === (info.version?.id ?? NULL_VERSION) ? { entry, info } : undefined;
+  return versionId === undefined || versionId === (info.version?.id ?? NULL_VERSION) ? { entry, info, above: location.above } : undefined;
 }
 
 async function findMarker(chain: Chain, location: Location, { user, versionId }: VersionQuery): Promise<FoundVersion | undefined> {

@@ -1,4 +1,4 @@
-import { LeaseLevel, type LeaseSession, type ObjectLease } from '@daos/client';
+import type { LeaseLevel, LeaseSession, ObjectLease } from '@daos/client';
 import { objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import type { Timer } from '@daos/gurt';
 
@@ -92,7 +92,7 @@ export class InodeCache {
   /** For how much longer such a fact is certain to hold unless its lease is recalled; 0 when it is not leased. */
   leasedForMs(at: number, lease: ObjectLease | undefined): number {
     if (this.options.isImmutable) return at > 0 ? Infinity : 0;
-    return lease && at > lease.heldSince ? this.leases.heldForMs(lease, LeaseLevel.SHARED) : 0;
+    return lease ? this.leases.coversForMs(lease, at) : 0;
   }
 
   add(inode: Inode, home: Dentry): Node {
