@@ -55,6 +55,7 @@ async function startGateway(flags: GatewayFlags): Promise<Service> {
   const gateway = await Gateway.start({
     ...{ pool, ...flags.listen, tls, domains, accessLog },
     web: flags.web && { ...flags.web, fileAt: async (path) => pageFile((await import('#assets')).ASSETS, path, PAGE_DIRECTIVES) },
+    cacheBytes: flags.cacheSize,
     idleTimeoutMs: flags.idleTimeout * 1000,
     allowsAnonymous: flags.allowAnonymous,
     ignoresPublicAcls: flags.ignorePublicAcls,

@@ -1,11 +1,13 @@
-import { versionLine } from '@daos/common';
+import { formatBinaryBytes, parseSize, versionLine } from '@daos/common';
 import { unsignedOption } from '@daos/gurt';
-import { HEALTH_PATH, IDLE_TIMEOUT_MS_DEFAULT } from '@daos/s3';
-import { Command, InvalidArgumentError } from 'commander';
+import { CACHE_BYTES_DEFAULT, CACHE_BYTES_MIN, HEALTH_PATH, IDLE_TIMEOUT_MS_DEFAULT } from '@daos/s3';
+import { Command, InvalidArgumentError, Option } from 'commander';
 
 /** Below the 30 s after which Kubernetes kills a pod. */
 const DRAIN_SECONDS_DEFAULT = 20;
 const SECONDS_MAX = 86_400;
+/** The entries of a larger cache would come close to the default limit of Node's heap. */
+const CACHE_BYTES_MAX = 1 << 30;
 const WORKERS_MAX = 256;
 
 export interface Address {
@@ -27,6 +29,7 @@ export interface GatewayFlags {
   readonly metrics?: Address;
   readonly accessLog?: string;
   readonly workers: number;
+  readonly cacheSize: number;
   readonly idleTimeout: number;
   readonly drainTimeout: number;
   readonly sysName?: string;
@@ -60,6 +63,11 @@ export function gatewayProgram(): Command {
       unsignedOption(InvalidArgumentError, 1, WORKERS_MAX),
       1,
     )
+    .addOption(
+      new Option('--cache-size <size>', 'memory of each process for objects that are read repeatedly; 0 turns the cache off')
+        .argParser(parseCacheSize)
+        .default(CACHE_BYTES_DEFAULT, formatBinaryBytes(BigInt(CACHE_BYTES_DEFAULT))),
+    )
     .option('--metrics <host:port>', 'serve Prometheus metrics at /metrics of this address', parseAddress)
     .option('--access-log <file>', 'append one line of JSON per request and expired key; "-" is standard output')
     .option(
@@ -80,6 +88,12 @@ function parseAddress(text: string): Address {
   const host = ipv6 ?? name;
   if (host === undefined || Number(port) > 65_535) throw new InvalidArgumentError('Expected HOST:PORT, such as 127.0.0.1:9000.');
   return { host, port: Number(port) };
+}
+
+function parseCacheSize(text: string): number {
+  const bytes = Number(parseSize(text));
+  if (bytes === 0 || (bytes >= CACHE_BYTES_MIN && bytes <= CACHE_BYTES_MAX)) return bytes;
+  throw new InvalidArgumentError('Expected 0, or a size from 1MiB to 1GiB.');
 }
 
 function parseDomain(text: string): string {

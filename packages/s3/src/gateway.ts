@@ -7,6 +7,7 @@ import { inspect } from 'node:util';
 
 import type { Pool } from '@daos/client';
 import { DaosError } from '@daos/common';
+import { CacheBudget } from '@daos/dfs/keyspace';
 import { RateLimit, Reloading, errorMessage, getLogger, pollUntil } from '@daos/gurt';
 
 import { mayUsePool } from './access/access.js';
@@ -41,6 +42,7 @@ const MINIO_HEALTH = /^\/minio\/health\/(live|ready|cluster|cluster\/read)(\?mai
 const MINIO_ADMIN = /^\/minio\/admin\/v\d+\//;
 const PROBE_TIMEOUT_MS = 5000;
 export const IDLE_TIMEOUT_MS_DEFAULT = 60_000;
+export const CACHE_BYTES_DEFAULT = 128 << 20;
 /** With the request line. */
 const HEADER_BYTES_MAX = 16 * 1024;
 const CONNECTIONS_MAX = 4096;
@@ -76,6 +78,8 @@ export interface GatewayOptions {
   readonly web?: WebOptions | undefined;
   /** The length of a day in lifecycle rules, for trying them out. */
   readonly lifecycleDayMs?: number | undefined;
+  /** For the keys that are read repeatedly, in all buckets together: 0, or at least `CACHE_BYTES_MIN`. */
+  readonly cacheBytes?: number | undefined;
 }
 
 /** What a request holds until its response has ended. */
@@ -111,12 +115,14 @@ export class Gateway {
   ) {
     this.authenticator = new Authenticator(keys);
     const grants = new Grants(keys, this.authenticator);
-    const buckets = new Buckets(options.pool, grants);
+    const { cacheBytes = CACHE_BYTES_DEFAULT } = options;
+    const cache = cacheBytes === 0 ? undefined : new CacheBudget(cacheBytes);
+    const buckets = new Buckets(options.pool, grants, cache);
     const expirer = new Expirer(buckets, options.lifecycleDayMs ?? DAY_MS, (event) => this.observer.recordEvent(event));
     this.cors = new Cors(buckets, options.corsOrigins ?? []);
     const { allowsAnonymous = false, ignoresPublicAcls = false } = options;
     this.services = { buckets, grants, expirer, allowsAnonymous, ignoresPublicAcls };
-    this.observer = new Observer(options.accessLog, expirer.backlogs);
+    this.observer = new Observer(options.accessLog, expirer.backlogs, cache);
     this.domains = options.domains.map((domain) => domain.toLowerCase()).sort((a, b) => b.length - a.length);
     this.server = newServer(options, (exchange) => void this.serve(exchange, undefined));
     this.webServer = options.web && newServer(options, (exchange) => void this.serve(exchange, options.web));

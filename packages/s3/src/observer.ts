@@ -31,6 +31,7 @@ export class Observer {
     registers: [this.registry],
   });
   private readonly active = new Gauge({ name: 's3_active_requests', help: 'Requests in progress', registers: [this.registry] });
+  private readonly cached = new Gauge({ name: 's3_cache_bytes', help: 'Memory that cached objects take', registers: [this.registry] });
   private readonly blocked = new Gauge({
     name: 's3_lifecycle_blocked',
     help: 'Expired keys that the last pass of the lifecycle rules has left; 1 for rules that could not be applied at all',
@@ -43,6 +44,7 @@ export class Observer {
   constructor(
     private readonly accessLog: Writable | undefined,
     private readonly backlogs: ReadonlyMap<string, { readonly counts: Readonly<Record<string, number>> }> = new Map(),
+    private readonly cache?: { readonly usedBytes: number },
   ) {}
 
   record(exchange: Exchange, client: string | undefined): void {
@@ -86,6 +88,7 @@ export class Observer {
 
   private setGauges(activeRequests: number): void {
     this.active.set(activeRequests);
+    this.cached.set(this.cache?.usedBytes ?? 0);
     this.blocked.reset();
     for (const [bucket, { counts }] of this.backlogs)
       for (const [reason, count] of Object.entries(counts)) if (count > 0) this.blocked.set({ bucket, reason }, count);

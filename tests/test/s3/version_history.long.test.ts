@@ -3,7 +3,6 @@ import { spawn } from 'node:child_process';
 import { join } from 'node:path';
 import { createInterface } from 'node:readline';
 
-import type { RpcCaller } from '@daos/cart';
 import { dfsCheck, dfsRecreateSuperblock } from '@daos/dfs';
 import { diffSnapshots, handOverFiles } from '@daos/dfs/internal';
 import { Keyspace } from '@daos/dfs/keyspace';
@@ -13,6 +12,7 @@ import { oldCheckout } from '../../src/old_checkout.js';
 import type { VersionedBucket } from '../../src/s3_versions.js';
 import { Bucket, DATA, MIB, alice, bob, dfs, leaked, md5, outcome, pool, temp, useGateways } from './fixture.js';
 import { admit } from './grants.js';
+import { requestsOf } from './requests.js';
 import { enable, historyOf, versioned } from './versions.js';
 
 const ROOT = { uid: 0, gid: 0, gids: [0] };
@@ -262,17 +262,4 @@ describe('the version history', () => {
 /** The ETag of a file that a mount has written derives from its epoch. */
 function withAnyEtag<T extends { key: string; etag: string | undefined }>(state: readonly T[]): T[] {
   return state.map((one) => (one.etag?.endsWith('-1') ? { ...one, etag: expect.stringMatching(/-1$/) } : one));
-}
-
-/** The object RPCs of this process, without those for leases. */
-async function requestsOf(work: () => Promise<unknown>): Promise<string[]> {
-  const carts = Object.getPrototypeOf((pool as unknown as { dc: { system: { cart: RpcCaller } } }).dc.system.cart) as RpcCaller;
-  const { call } = carts;
-  const names: string[] = [];
-  carts.call = function (...args) {
-    if (/^OBJ_(?!LEASE)/.test(args[1].name)) names.push(args[1].name);
-    return call.apply(this, args) as never;
-  };
-  await work().finally(() => Object.assign(carts, { call }));
-  return names;
 }

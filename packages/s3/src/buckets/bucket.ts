@@ -1,6 +1,6 @@
 import type { Container, Pool } from '@daos/client';
 import { Permission, isDaosError, type Epoch } from '@daos/common';
-import { Keyspace } from '@daos/dfs/keyspace';
+import { Keyspace, type CacheBudget } from '@daos/dfs/keyspace';
 import { LruMap } from '@daos/gurt';
 
 import type { Grants } from '../access/grants.js';
@@ -60,13 +60,13 @@ export class Bucket {
   ) {}
 
   /** Read-only if the gateway may not write. */
-  static async open(pool: Pool, label: string, grants: Grants): Promise<Bucket> {
+  static async open(pool: Pool, label: string, grants: Grants, cache?: CacheBudget): Promise<Bucket> {
     const container = await pool.contOpen(label, { mode: 'rw' }).catch((error: unknown) => {
       if (!isDaosError(error, 'NO_PERM')) throw error;
       return pool.contOpen(label, { mode: 'ro' });
     });
     try {
-      return new Bucket(container, await Keyspace.mount(container), grants);
+      return new Bucket(container, await Keyspace.mount(container, { cache }), grants);
     } catch (error) {
       await container.close().catch(() => undefined);
       throw error;

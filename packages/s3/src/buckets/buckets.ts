@@ -4,6 +4,7 @@ import { setTimeout } from 'node:timers/promises';
 import type { Pool } from '@daos/client';
 import { DaosError, isDaosError, isLabel } from '@daos/common';
 import { isDfsError } from '@daos/dfs';
+import type { CacheBudget } from '@daos/dfs/keyspace';
 import { errorMessage, getLogger } from '@daos/gurt';
 
 import type { Grants } from '../access/grants.js';
@@ -50,6 +51,7 @@ export class Buckets {
   constructor(
     readonly pool: Pool,
     private readonly grants: Grants,
+    private readonly cache?: CacheBudget,
   ) {}
 
   /** Of the containers that may be buckets, in order. */
@@ -107,7 +109,7 @@ export class Buckets {
   }
 
   private open(label: string): Slot {
-    const slot: Slot = { label, bucket: openBucket(this.pool, label, this.grants), users: 0, usedMs: -Infinity };
+    const slot: Slot = { label, bucket: openBucket(this.pool, label, this.grants, this.cache), users: 0, usedMs: -Infinity };
     this.slots.set(label, slot);
     slot.bucket.catch(() => this.evict(slot));
     return slot;
@@ -152,11 +154,11 @@ function noSuchBucket(label: string): S3Error {
   return new S3Error('NoSuchBucket', `The pool has no POSIX container with the label "${label}".`);
 }
 
-async function openBucket(pool: Pool, label: string, grants: Grants): Promise<Bucket> {
+async function openBucket(pool: Pool, label: string, grants: Grants, cache: CacheBudget | undefined): Promise<Bucket> {
   if (!isBucketLabel(label)) throw noSuchBucket(label);
   for (let tries = 0; ; tries++) {
     try {
-      return await Bucket.open(pool, label, grants);
+      return await Bucket.open(pool, label, grants, cache);
     } catch (error) {
       if (isDaosError(error, 'NONEXIST', 'CONT_DESTROYING') || isDfsError(error, 'EINVAL')) throw noSuchBucket(label);
       const waitMs = MOUNT_WAITS_MS[tries];

@@ -136,7 +136,7 @@ async function fill(zip: ZipStream, call: BucketCall, directory: string, { files
     return zip.addFile(key.slice(directory.length), properties, object.read(0, size));
   };
   for (const key of files) {
-    await authorized(call, ['GetObject'], key, (reader) => withObject(reader, add, true)).catch((error: unknown) => {
+    await authorized(call, ['GetObject'], key, (reader) => withObject(reader, add, { isWhole: true })).catch((error: unknown) => {
       // It was deleted since the listing.
       if (toS3Error(error).code !== 'NoSuchKey') throw error;
     });

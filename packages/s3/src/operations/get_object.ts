@@ -2,7 +2,7 @@ import type { OutgoingHttpHeaders } from 'node:http';
 import { posix } from 'node:path';
 
 import { isDfsError } from '@daos/dfs';
-import { canRemove, type KeyInfo, type OpenKey, type User } from '@daos/dfs/keyspace';
+import { canRemove, type KeyInfo, type KeyOpenOptions, type OpenKey, type User } from '@daos/dfs/keyspace';
 import mime from 'mime';
 
 import { PUBLIC } from '../access/access.js';
@@ -35,11 +35,11 @@ export const OVERRIDE_PREFIX = 'response-';
 export async function withObject<T>(
   { bucket, access, key, versionId, identity }: BucketCall,
   use: (object: OpenKey, record: ObjectRecord) => Promise<T> | T,
-  isWhole = false,
+  wanted: Pick<KeyOpenOptions, 'isWhole' | 'isInfoOnly'> = {},
 ): Promise<T> {
   let object: OpenKey | undefined;
   try {
-    object = await bucket.keyspace.open(key, identity, { isWhole, versionId, findsMarker: true });
+    object = await bucket.keyspace.open(key, identity, { ...wanted, versionId, findsMarker: true });
   } catch (error) {
     if (!isDfsError(error, 'EINVAL')) throw error;
   }
@@ -117,7 +117,7 @@ export function getObject(call: BucketCall): Promise<void> {
     if (!isGet || object.content) return exchange.send(status, headers, object.content?.subarray(offset, offset + length));
     await exchange.stream(status, headers, object.read(offset, length));
   };
-  return withObject(call, send, isGet && exchange.header('range') === undefined);
+  return withObject(call, send, { isWhole: isGet && exchange.header('range') === undefined, isInfoOnly: !isGet });
 }
 
 export function getObjectAttributes(call: BucketCall): Promise<void> {
