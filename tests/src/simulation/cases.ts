@@ -1,6 +1,6 @@
 import type { Fault } from '@daos/simulation';
 
-import { GRAY_MS, HEALTHY, withUpgrades } from './faults.js';
+import { CLIENTS, GRAY_MS, HEALTHY, withUpgrades } from './faults.js';
 import { FIXED_ENV, type Settings } from './settings.js';
 
 /** Fixed settings and faults that lead the simulation to one situation. The seed varies only the load, the placement and the timing. */
@@ -44,6 +44,14 @@ export const CASES: Readonly<Record<string, DirectedCase>> = {
     custom('replace', 1, 60_000, 500),
     ...BURSTS.slice(0, 12).map(({ at }) => custom('idle', 0, 500, at)),
   ]),
+  /** Clients are stalled and cut off while they hold leases, and the others go on writing. */
+  gateways: directed(
+    { workloads: ['files'], hasGateways: true, targets: 2 },
+    ...CLIENTS.flatMap((process): Fault[][] => [
+      [...BURSTS.slice(0, 14), { at: 2000, kind: 'stall', args: { process, forMs: 4000 } }],
+      [...BURSTS.slice(0, 14), { at: 2000, kind: 'mute', args: { process, forMs: 4000, way: 'in' } }],
+    ]),
+  ),
   abortedWrites: directed({ workloads: ['overtaking'] }, BURSTS),
   wideFile: directed({ workloads: ['growth'], hasWideFile: true }, BURSTS.slice(0, 6)),
   quota: directed({ workloads: ['batches'], targets: 2 }, [...BURSTS, custom('kill', 1, 3000, 5000)]),

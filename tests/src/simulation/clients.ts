@@ -13,6 +13,7 @@ import { Files } from './workloads/files.js';
 import { Filler } from './workloads/filler.js';
 import { Growth } from './workloads/growth.js';
 import { History } from './workloads/history/history.js';
+import { Keys } from './workloads/keys.js';
 import { Lists } from './workloads/lists.js';
 import { Locks } from './workloads/locks.js';
 import { Overtaking } from './workloads/overtaking.js';
@@ -56,7 +57,11 @@ export class Clients {
     const choices: Record<WorkloadName, Workload[]> = {
       lists: [new Lists(simulation, 'objects', CLASSES)],
       privateObjects: [new PrivateObjects('objects', CLASSES)],
-      files: settings.locks ? [files, new Locks(simulation, files.locksOf)] : [files],
+      files: [
+        files,
+        ...(settings.locks ? [new Locks(simulation, files.locksOf)] : []),
+        ...(settings.hasGateways ? [new Keys(simulation, 'files', files.recordRead)] : []),
+      ],
       growth: [new Growth(simulation, 'files', settings.durability, settings.hasWideFile)],
       batches: [new Batches(REDUNDANT)],
       counter: [new Counter('objects')],

@@ -40,6 +40,12 @@ export const PLANTED_BUGS: Readonly<Record<string, SourceChange>> = {
     from: 'await change.remove(files);',
     to: 'for (const file of files) await change.erase(file);',
   },
+  /** A gateway trusts its leases until it hears of their recall. */
+  cache: {
+    file: 'dfs/dist/src/keyspace/cache/key_cache.js',
+    from: 'this.leases.coversForMs(lease, at) > 0',
+    to: 'at > lease.heldSince',
+  },
   /** Storing a pool map needs a new block. */
   reserve: {
     file: 'native/dist/src/files/reserved_file.js',

@@ -8,6 +8,8 @@ const SMALL_DATA_BYTES = 4 * MIB;
 /** Lower seeds have neither, which makes them several times cheaper. */
 const REWRITES_FROM_SEED = 884_000;
 const DEVICES_FROM_SEED = 880_000;
+/** Lower seeds have no caching keyspaces. */
+const GATEWAYS_FROM_SEED = 700_000;
 /** Other seeds have no raw objects and no upgrades, and need no git history. Those of the first range have no devices or rewrites. */
 const RAW_OBJECT_SEEDS = [
   { from: 800_000, until: DEVICES_FROM_SEED },
@@ -90,6 +92,8 @@ export interface Settings {
   readonly workloads: readonly WorkloadName[];
   /** Whether the mounts, if there are any, compete for a file lock. */
   readonly locks: boolean;
+  /** Whether caching keyspaces work beside the mounts, if there are any. */
+  readonly hasGateways?: boolean;
   /** Whether the administrator stops the first rebuild that is seen during a recovery, and starts it again. */
   readonly stopsRebuilds: boolean;
   /** The servers whose disks are full during the last faults. */
@@ -141,7 +145,8 @@ export function settingsOf(seed: number): Settings {
     durability: pick('write', 'close'),
     env: Object.fromEntries(Object.entries(env).map(([name, value]) => [name, String(value)])),
   });
-  return withRawObjects(seed, settings);
+  const all = withRawObjects(seed, settings);
+  return { ...all, hasGateways: seed >= GATEWAYS_FROM_SEED && !all.upgrade?.previousClients.length };
 }
 
 function withRawObjects(seed: number, settings: Settings): Settings {

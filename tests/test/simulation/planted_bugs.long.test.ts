@@ -13,6 +13,7 @@ it.each([
   ['bound', 'wideFile', /file \S+ has \d+ bytes/],
   ['unlink', 'quota', /EDQUOT|has outlived its file/],
   ['reserve', 'brokenLinkOnFullDisks', /writes have failed|a full disk stops more/],
+  ['cache', 'gateways', /contradict each other/],
   ['hedging', 'hungEngines', /a new program has failed/],
   ['handover', 'deafRank', /a new program has failed/],
 ])(

@@ -14,7 +14,7 @@ import { InvariantError, type Simulation } from '@daos/simulation';
 
 import { violations, type Operation } from '../../history.js';
 import { CLIENTS } from '../faults.js';
-import { pick, stamp, stampOf, type Client, type Step, type Workload } from './workload.js';
+import { pick, recorded, stamp, stampOf, type Client, type Step, type Workload } from './workload.js';
 
 const FILE_BYTES = 3000;
 const FILE = { mode: 0o100644, umask: 0, uid: 0, gid: 0 };
@@ -53,6 +53,9 @@ export class Files implements Workload {
     return locks;
   };
 
+  readonly recordRead = (client: string, owner: string, read: () => Promise<number>): Promise<void> =>
+    this.record({ kind: 'read', client, key: `file ${owner}.`, value: 0 }, read);
+
   async finish(): Promise<void> {
     const [violation] = violations(this.history);
     if (violation) throw new InvariantError(`the mounts contradict each other: ${JSON.stringify(violation)}`);
@@ -61,7 +64,7 @@ export class Files implements Workload {
   private read(vfs: Vfs, client: string, owner: string): Promise<void> {
     const into = Buffer.alloc(FILE_BYTES);
     const read = async (file: VfsFile): Promise<number> => stampOf(into.subarray(0, await vfs.read(file, into, 0n)));
-    return this.record({ kind: 'read', client, key: `file ${owner}.`, value: 0 }, () => withFile(vfs, owner, false, read));
+    return this.recordRead(client, owner, () => withFile(vfs, owner, false, read));
   }
 
   private overwrite(vfs: Vfs, client: string): Promise<void> {
@@ -84,14 +87,8 @@ export class Files implements Workload {
     });
   }
 
-  private async record(call: Pick<Operation, 'kind' | 'client' | 'key' | 'value'>, run: () => Promise<number>): Promise<void> {
-    const startMs = this.simulation.nowMs;
-    try {
-      this.history.push({ ...call, value: await run(), startMs, endMs: this.simulation.nowMs });
-    } catch (error) {
-      this.history.push({ ...call, startMs, endMs: this.simulation.nowMs, error: String(error) });
-      throw error;
-    }
+  private record(call: Pick<Operation, 'kind' | 'client' | 'key' | 'value'>, run: () => Promise<number>): Promise<void> {
+    return recorded(this.simulation, this.history, call, run);
   }
 }
 

@@ -1,6 +1,8 @@
 import type { Container, OpOptions, Pool } from '@daos/client';
 import type { Random } from '@daos/gurt';
-import type { SimThread } from '@daos/simulation';
+import type { SimThread, Simulation } from '@daos/simulation';
+
+import type { Operation } from '../../history.js';
 
 /** A client that has connected. */
 export interface Client {
@@ -26,6 +28,22 @@ export interface Workload {
   start(client: Client): Promise<Step[]>;
   /** Checks the history and the final state, when the system is healthy and all steps have ended. */
   finish(client: Client): Promise<void>;
+}
+
+/** Adds a call to a history, with the value that `run` returns, or with its error. */
+export async function recorded(
+  simulation: Simulation<never>,
+  history: Operation[],
+  call: Pick<Operation, 'kind' | 'client' | 'key' | 'value'>,
+  run: () => Promise<number>,
+): Promise<void> {
+  const startMs = simulation.nowMs;
+  try {
+    history.push({ ...call, value: await run(), startMs, endMs: simulation.nowMs });
+  } catch (error) {
+    history.push({ ...call, startMs, endMs: simulation.nowMs, error: String(error) });
+    throw error;
+  }
 }
 
 export function pick<T>(random: Random, choices: readonly T[]): T {
