@@ -21,8 +21,6 @@ const BATCH_BYTES_MAX = 4 << 20;
 const DIRECTORIES_IN_FLIGHT = 16;
 /** As long as targets refuse a lease that they have recalled. */
 const REST_MS = 1000;
-/** The part of an object ID's high word that its creator chooses. */
-const USER_BITS = 0xffff_ffffn;
 
 /** An entry, or the names of a directory: first as the trace of a read, then queued, then as a fact under leases. */
 class Slot implements Charged, LeaseHolder {
@@ -60,8 +58,6 @@ export class KeyCache {
   /** An object has one lease, but a renamed file may have two slots. */
   private readonly byFile = new Map<bigint, Slot>();
   private readonly queue = new Set<Slot>();
-  /** On an object that does not exist. A rollback recalls the leases of objects, but not those of dkeys, so every fact needs this one too. */
-  private readonly generation: ObjectLease;
   private isLoading = false;
   private isClosed = false;
 
@@ -69,10 +65,7 @@ export class KeyCache {
     private readonly fs: FileSystem,
     private readonly leases: LeaseSession,
     private readonly budget: CacheBudget,
-  ) {
-    const { hi, lo } = fs.shared.oid;
-    this.generation = leases.lease({ hi: hi | USER_BITS, lo }, undefined, { recalled: () => undefined });
-  }
+  ) {}
 
   /** Every fact that this and the next methods return is current, so those of one turn of the event loop are a consistent view. */
   entry(directory: ObjectId, name: ByteString): EntryFact | undefined {
@@ -108,7 +101,6 @@ export class KeyCache {
   close(): void {
     this.isClosed = true;
     for (const { slots } of this.directories.values()) for (const slot of slots.values()) this.remove(slot);
-    this.leases.forget(this.generation);
   }
 
   /** @internal Makes a slot a trace that is not loaded for a while. */
@@ -143,8 +135,7 @@ export class KeyCache {
   }
 
   private isCovered({ leases }: Slot, at: number): boolean {
-    const covers = (lease: ObjectLease): boolean => this.leases.coversForMs(lease, at) > 0;
-    return leases.length > 0 && leases.every(covers) && covers(this.generation);
+    return leases.length > 0 && leases.every((lease) => this.leases.coversForMs(lease, at) > 0);
   }
 
   private report(directory: DaosObject, name: ByteString, file: ObjectId | undefined, contentBytes: number): void {
@@ -208,10 +199,9 @@ export class KeyCache {
   }
 
   private async load(batch: readonly Slot[]): Promise<void> {
-    const { fs, leases, generation } = this;
+    const { fs, leases } = this;
     for (const slot of batch) this.register(slot);
     const wanted = batch.flatMap((slot) => slot.leases);
-    if (!leases.holds(generation, LeaseLevel.SHARED)) wanted.push(generation);
     const acquired = await leases.acquire(wanted, LeaseLevel.SHARED);
     const states = new Map<ObjectLease | undefined, ObjectState | undefined>(
       wanted.map((lease, i) => [lease, acquired[i]?.heldSince === lease.heldSince ? acquired[i] : undefined]),
