@@ -53,6 +53,10 @@ interface Addon {
   seqReceive(fd: number, into: Uint8Array): number;
   seqReceiveFds(fd: number): number[] | null | undefined;
   seqSend(fd: number, parts: readonly Uint8Array[]): number;
+  mailboxOpen(name: string): number;
+  memorySend(name: string, token: Uint8Array, length: number): ArrayBuffer;
+  memoryReceive(mailbox: number, token: Uint8Array, length: number): ArrayBuffer;
+  memoryUnmap(memory: ArrayBuffer): void;
   setAffinity(threadId: number, cpus: readonly number[]): void;
   setSendBuffer(fd: number, bytes: number): number;
   setUserTimeout(fd: number, ms: number): void;

@@ -15,6 +15,7 @@ static Napi::Object Init(Napi::Env env, Napi::Object exports) {
   daos::InitMemoryMap(env, exports);
   daos::InitProcessLock(env, exports);
   daos::InitSeqPacket(env, exports);
+  daos::InitSharedMemory(env, exports);
   daos::InitSocketBuffer(env, exports);
   daos::InitUring(env, exports);
   daos::InitUser(env, exports);

@@ -17,6 +17,7 @@ void InitGalois(Napi::Env env, Napi::Object exports);
 void InitMemoryMap(Napi::Env env, Napi::Object exports);
 void InitProcessLock(Napi::Env env, Napi::Object exports);
 void InitSeqPacket(Napi::Env env, Napi::Object exports);
+void InitSharedMemory(Napi::Env env, Napi::Object exports);
 void InitSocketBuffer(Napi::Env env, Napi::Object exports);
 void InitUring(Napi::Env env, Napi::Object exports);
 void InitUser(Napi::Env env, Napi::Object exports);

@@ -15,6 +15,7 @@
 #include "files/memory_map.cc"
 #include "files/process_lock.cc"
 #include "seqpacket.cc"
+#include "shared_memory.cc"
 #include "socket_buffer.cc"
 #include "files/transfer.cc"
 #include "files/uring.cc"
