@@ -28,6 +28,7 @@ import { ServerConnection } from './connection/server_connection.js';
 import type { ServerSide } from './call/server_side.js';
 import { openProvider } from './provider/choice.js';
 import type { Channel, ChannelListener } from './provider/provider.js';
+import { RegionQuota } from './sharing/region_quota.js';
 import { TlsIdentity, tlsFilesOf } from './connection/tls_identity.js';
 import {
   RpcFeature,
@@ -69,6 +70,7 @@ export class CartContext implements RpcCaller {
   private readonly timer = new DeadlineTimer();
   private readonly memory: ServerSide['memory'];
   private readonly pool = new BufferPool(memoryBudget(POOL_RETAINED_BYTES));
+  private readonly regions: RegionQuota;
   private readonly bulks: BulkTable;
   /** The ranks that can be called. */
   readonly group: PrimaryGroup;
@@ -102,6 +104,7 @@ export class CartContext implements RpcCaller {
     this.timeoutMs = timeoutMs;
     this.tag = listen?.tag ?? 0;
     this.metrics = netMetrics(this.tag);
+    this.regions = new RegionQuota(options.environment);
     this.bulks = new BulkTable(this.metrics);
     this.group = options.group ?? new PrimaryGroup();
     if (listen?.rank !== undefined) this.group.setSelf(listen.rank);
@@ -426,6 +429,7 @@ export class CartContext implements RpcCaller {
       identity: this.identity,
       metrics: this.metrics,
       onSilence: this.options.onSilence,
+      regions: this.regions,
       timer: this.timer,
       stamper: this.stamper,
     };
@@ -460,6 +464,7 @@ export class CartContext implements RpcCaller {
       timer: this.timer,
       memory: this.memory,
       pool: this.pool,
+      regions: this.regions,
       complaints: new RateLimit(COMPLAINT_INTERVAL_MS),
       handlers: this.handlers,
       metrics: this.metrics,

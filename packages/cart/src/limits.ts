@@ -20,6 +20,13 @@ export const BULK_BUDGET_BYTES = 256 * 1024 * 1024;
 export const ENGINE_BULK_BUDGET_BYTES = 256 * 1024 * 1024;
 /** Memory of one context for requests whose data came inline, for clients and for engines; beyond it, their connections are not read. */
 export const INBOUND_BYTES_MAX = 256 * 1024 * 1024;
+/** Shared memory of one connection, half for each direction. Data that does not fit at the moment takes the socket. Part of the protocol. */
+export const SHARED_REGION_BYTES = 8 * 1024 * 1024;
+/** Shared memory of one context (D_SHARED_MEMORY); further connections use only their sockets. */
+export const SHARED_BUDGET_BYTES = 128 * 1024 * 1024;
+/** A connection has shared memory while it carries this much bulk data in a period: new pages cost more than the socket's copies. */
+export const SHARING_BYTES_MIN = 16 * 1024 * 1024;
+export const SHARING_PERIOD_MS = 10_000;
 
 /** Calls on the wire per connection (CRT_CREDIT_EP_CTX); the others wait in order. */
 export const IN_FLIGHT_DEFAULT = 256;

@@ -53,6 +53,7 @@ function makeNetMetrics(tag: number) {
     bulkFreed: counter('CM_BULK_FREE', 'Total number of bulks that were freed', 'bulks'),
     bulks: counter('hg/bulks', 'Mercury-layer count of bulk transfers', 'bulks'),
     frames: counter('hg/frames_sent', 'Frames sent: requests, replies, bulk transfers and handshakes', 'frames'),
+    sharedBytes: counter('hg/shared_bytes_sent', 'Data sent through shared memory instead of a socket', 'bytes'),
     responses: counter('hg/resp_recv', 'Mercury-layer count of RPC responses received', 'responses'),
     /** Of each open context: the RPCs that are on the wire or being served. */
     activeOf: new Set<() => number>(),

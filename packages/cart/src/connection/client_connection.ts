@@ -6,7 +6,7 @@ import { CallTable } from '../call/call_table.js';
 import type { DeadlineTimer } from '../call/deadline_timer.js';
 import { Connection, type ConnectionSide } from './connection.js';
 import { DEADLINE_GRACE_MS, wireTime } from '../wire/deadline.js';
-import { FrameFlag, FrameType, HEADER_BYTES, NO_RANK, type FrameHeader } from '../wire/frame.js';
+import { FrameFlag, FrameType, HEADER_BYTES, HelloFlag, NO_RANK, type FrameHeader } from '../wire/frame.js';
 import { sliceBlocks } from '../wire/frame_writer.js';
 import { ERROR_BODY, HELLO, HELLO_REPLY, helloSelf, versionText } from '../wire/hello.js';
 import { INLINE_BYTES_MAX, LEAVE_TIMEOUT_MS, TIMEOUT_MAX_MS } from '../limits.js';
@@ -14,6 +14,7 @@ import { PeerClock } from './peer_clock.js';
 import type { SystemSecret } from './proof.js';
 import { ServerProof } from './server_proof.js';
 import type { Channel } from '../provider/provider.js';
+import { ClientSharing } from '../sharing/client_sharing.js';
 import type { TlsIdentity } from './tls_identity.js';
 import { RpcFeature, type Endpoint } from '../types.js';
 
@@ -47,6 +48,8 @@ export class ClientConnection extends Connection {
   private readonly reader = new BodyReader();
   /** Undefined for a client, and for an engine of a system without a secret. */
   private readonly proof: ServerProof | undefined;
+  /** Undefined unless both sides can share memory. */
+  private sharing: ClientSharing | undefined;
   /** The peer has proven to be the engine that is meant. */
   isProven = false;
 
@@ -169,6 +172,7 @@ export class ClientConnection extends Connection {
     else if (header.type === FrameType.HELLO_REPLY && !this.greeted)
       this.onHelloReply(header, buf.subarray(dataStart, dataStart + header.dataLength));
     else if (header.type === FrameType.PROOF && this.greeted) this.onProof(header, buf.subarray(dataStart, dataStart + header.dataLength));
+    else if (header.type === FrameType.SHARE && this.sharing) this.sharing.onStep(header.value);
     else throw new DaosError('PROTO', `unexpected frame of type ${header.type}`);
   };
 
@@ -177,6 +181,7 @@ export class ClientConnection extends Connection {
   }
 
   protected onClosed(cause: Error | undefined): void {
+    this.sharing?.close();
     const why = cause instanceof DaosError ? cause.detail : cause ? cause.message : 'closed by the peer';
     const reason =
       this.greeted || cause instanceof DaosError ? why : `${why}; check that certificates are enabled on both sides or on neither`;
@@ -193,6 +198,7 @@ export class ClientConnection extends Connection {
 
   private onReply(header: FrameHeader, buf: Buffer, dataStart: number, landed: Uint8Array | undefined, isShared: boolean): void {
     this.side.metrics.responses.increment();
+    if (landed) this.sharing?.onData(landed.length);
     const call = this.calls.find(header.rpcId);
     if (!call) return;
     this.calls.remove(call);
@@ -235,7 +241,9 @@ export class ClientConnection extends Connection {
     out.value = valid ? 0 : new DaosError('CANCELED').status;
     writer.end(valid ? sliceBlocks(call.data, offset, length) : undefined, valid ? length : 0);
     this.touch();
-    if (!valid || !this.channel.exposesMemory) return;
+    if (!valid) return;
+    this.sharing?.onData(length);
+    if (!this.channel.exposesMemory) return;
     call.exposedPieces++;
     this.afterSent(() => call.exposedPieces--);
   }
@@ -255,6 +263,9 @@ export class ClientConnection extends Connection {
     this.wireVersion = reply.version;
     this.writer.header.version = reply.version;
     this.observeClock(header);
+    const { regions } = this.side;
+    const exchange = header.flags & HelloFlag.SHARES_MEMORY && regions.isEnabled ? this.channel.memoryExchange : undefined;
+    this.sharing = exchange && new ClientSharing(this, exchange, regions);
     this.onAnswer();
     const proof = this.proof?.answer(nonce, header.srcRank);
     if (proof) this.sendProof(proof);

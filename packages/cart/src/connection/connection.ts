@@ -4,12 +4,15 @@ import { expectMessage } from './busy_poll.js';
 import { Crowd } from './crowd.js';
 import type { FrameStamper } from '../frame_stamper.js';
 import { wireTime } from '../wire/deadline.js';
+import { FrameType } from '../wire/frame.js';
 import type { FrameReceiver } from '../wire/frame_parser.js';
 import { FrameParser } from '../wire/frame_parser.js';
 import { FrameWriter } from '../wire/frame_writer.js';
 import { UNSENT_BYTES_HIGH } from '../limits.js';
 import type { NetMetrics } from '../net_metrics.js';
-import type { Channel, ChannelReceiver } from '../provider/provider.js';
+import type { Channel, ChannelReceiver, SharedRegion } from '../provider/provider.js';
+import type { RegionQuota } from '../sharing/region_quota.js';
+import type { SharingLink } from '../sharing/sharing.js';
 
 /**
  * Of many requests that came at once, the first replies leave when they have waited so long, which is looked at after so many: the peer works on
@@ -38,11 +41,12 @@ export interface ConnectionSide {
   /** The clock that messages move. */
   readonly hlc: Hlc | undefined;
   readonly metrics: NetMetrics;
+  readonly regions: RegionQuota;
   readonly stamper: FrameStamper;
 }
 
 /** What the two ends of a connection have in common: a channel, a parser of what comes, a writer of what goes. */
-export abstract class Connection implements FrameReceiver, ChannelReceiver {
+export abstract class Connection implements FrameReceiver, ChannelReceiver, SharingLink {
   readonly writer: FrameWriter;
   protected readonly parser = new FrameParser(this);
   /** Wire time when the chunk came whose frames are being handled: the clock is read once for all of them. */
@@ -61,7 +65,7 @@ export abstract class Connection implements FrameReceiver, ChannelReceiver {
     protected readonly channel: Channel,
     private readonly common: ConnectionSide,
   ) {
-    this.writer = new FrameWriter(common.metrics.frames);
+    this.writer = new FrameWriter(common.metrics.frames, common.metrics.sharedBytes);
   }
 
   abstract onFrame: FrameReceiver['onFrame'];
@@ -187,6 +191,21 @@ export abstract class Connection implements FrameReceiver, ChannelReceiver {
   /** Data that is landing in `place`, if it is, is thrown away from now on. False while a transfer still writes there. */
   abandonLanding(place: Uint8Array): boolean {
     return !this.parser.abandon(place) || this.channel.leaveLanding();
+  }
+
+  sendStep(step: number, ticket?: Uint8Array): void {
+    const { header } = this.writer;
+    this.writer.begin();
+    this.common.stamper.stamp(header);
+    header.type = FrameType.SHARE;
+    header.value = step;
+    this.writer.end(ticket && [ticket], ticket?.length ?? 0);
+    this.touch();
+  }
+
+  useRegion(incoming: SharedRegion | undefined, outgoing: SharedRegion | undefined): void {
+    this.parser.region = incoming;
+    this.writer.region = outgoing;
   }
 
   /** Deadlines are told in the time that peers see in the HLC of messages, which may be ahead of the host's clock. */

@@ -6,7 +6,7 @@ import { BodyReader } from '../wire/body_reader.js';
 import { Connection } from './connection.js';
 import { checkDeadline } from '../wire/deadline.js';
 import type { FaultHook } from '../fault.js';
-import { FrameType, NO_RANK, type FrameHeader } from '../wire/frame.js';
+import { FrameType, HelloFlag, NO_RANK, type FrameHeader } from '../wire/frame.js';
 import { commonVersion, ERROR_BODY, HELLO, HELLO_REPLY, helloSelf, versionText } from '../wire/hello.js';
 import { LANDING_MIN } from '../wire/frame_parser.js';
 import { InboundRequest, type BulkPull } from '../call/inbound_request.js';
@@ -15,6 +15,7 @@ import { ReplyWriter } from '../call/reply_writer.js';
 import type { RequestMemory } from '../call/request_memory.js';
 import type { Answer, Registration, ServerSide } from '../call/server_side.js';
 import type { Channel } from '../provider/provider.js';
+import { ServerSharing } from '../sharing/server_sharing.js';
 import { CallerIdentity } from './caller_identity.js';
 import { RpcFeature } from '../types.js';
 
@@ -36,6 +37,8 @@ export class ServerConnection extends Connection {
   private readonly reader = new BodyReader();
   /** Where data behind the body of a request is landing, or has landed just now. */
   private inlineBuffer: Buffer | undefined;
+  /** Undefined before the handshake, and unless this side can share memory. */
+  private sharing: ServerSharing | undefined;
   private readonly replies: ReplyWriter;
   private readonly stopHelloTimer: () => void;
 
@@ -127,6 +130,7 @@ export class ServerConnection extends Connection {
     else if (header.type === FrameType.BULK_DATA && this.greeted) this.onPiece(header, buf, dataStart, landed);
     else if (header.type === FrameType.HELLO && !this.greeted) this.onHello(header, buf.subarray(dataStart, dataStart + header.dataLength));
     else if (header.type === FrameType.PROOF) this.onProof(header, buf.subarray(dataStart, dataStart + header.dataLength));
+    else if (header.type === FrameType.SHARE && this.sharing) this.onShare(this.sharing, header, buf, dataStart);
     else throw new DaosError('PROTO', `unexpected frame of type ${header.type}`);
   };
 
@@ -140,6 +144,7 @@ export class ServerConnection extends Connection {
 
   protected onClosed(): void {
     this.stopHelloTimer();
+    this.sharing?.close();
     for (const [request] of this.backlog.splice(0)) this.abandon(request);
     for (const pull of [...this.pulls.values()]) pull.disconnected();
     this.side.closed(this);
@@ -176,7 +181,10 @@ export class ServerConnection extends Connection {
     header.type = FrameType.HELLO_REPLY;
     header.value = version === undefined ? new DaosError('PROTO').status : 0;
     const nonce = this.caller.greeted({ rank: greeting.srcRank, tag: greeting.srcTag }, data);
+    const exchange = this.side.regions.isEnabled ? this.channel.memoryExchange : undefined;
+    header.flags = exchange ? HelloFlag.SHARES_MEMORY : 0;
     this.writer.end(nonce && [nonce], nonce?.length ?? 0);
+    header.flags = 0;
     this.stopHelloTimer();
     if (version === undefined) {
       this.side.complaints.run(this.peerKey, () => log.warn(`refusing ${this.peer}: ${message}`));
@@ -184,6 +192,7 @@ export class ServerConnection extends Connection {
       return;
     }
     this.greeted = true;
+    this.sharing = exchange && new ServerSharing(this, exchange, this.side.regions);
     // an engine that has not proven to be one yet must not wait until clients leave it memory
     if (!nonce) this.memory = this.memoryOf(greeting);
     this.wireVersion = version;
@@ -216,6 +225,12 @@ export class ServerConnection extends Connection {
     }
     this.memory = this.memoryOf(greeting);
     this.touch();
+  }
+
+  private onShare(sharing: ServerSharing, header: FrameHeader, buf: Buffer, dataStart: number): void {
+    sharing.onStep(header.value, buf.subarray(dataStart, dataStart + header.dataLength));
+    // A peer that does not read the replies is not read either.
+    this.regulate();
   }
 
   private reportImpostor(rank: number): void {

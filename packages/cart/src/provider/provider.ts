@@ -30,6 +30,8 @@ export interface Channel {
   readonly component: string | undefined;
   /** Whether the peer can read a sent block by itself until `afterSent`. */
   readonly exposesMemory: boolean;
+  /** Undefined unless both ends can map the same memory. */
+  readonly memoryExchange?: MemoryExchange | undefined;
   /** Of the blocks that it still borrows. */
   readonly unsentBytes: number;
   /** Nothing more will be received in this turn of the event loop. */
@@ -47,6 +49,31 @@ export interface Channel {
   /** When it returns, no borrowed memory is read or written any more. */
   close(): void;
   closeAfterSent(): void;
+}
+
+/** How the two ends of a channel obtain a `SharedRegion`. Each step throws when the system refuses it. */
+export interface MemoryExchange {
+  /** The client prepares to receive a region. */
+  request(): RegionRequest;
+  /** The server creates a region, and sends it to the holder of the ticket. Throws DER_PROTO for a malformed ticket. */
+  grant(ticket: Uint8Array): SharedRegion;
+}
+
+export interface RegionRequest {
+  /** A secret for the server. */
+  readonly ticket: Uint8Array;
+  /** The region that the server has granted. */
+  collect(): SharedRegion;
+  close(): void;
+}
+
+/** Memory through which the data of frames bypasses the channel. The peer can write to it, so data is only ever copied in and out. */
+export interface SharedRegion {
+  /** Copies the blocks in, and returns the 16 bits that the peer needs to take them; 0 when there is not enough free space. */
+  put(blocks: readonly Uint8Array[]): number;
+  /** Copies what the peer has put, or discards it, and frees its space. DER_PROTO when `slots` does not match `length`. */
+  take(slots: number, length: number, into: Uint8Array | undefined): void;
+  close(): void;
 }
 
 /** Who takes what a channel receives. */

@@ -10,10 +10,11 @@ import { hlcOfWords, type Epoch } from '@daos/common';
  *     16 u32 RPC id                                      52 u32 length of the data behind the body
  *     20 u32 source rank                                 56 u32 bulk, by type
  *     24 u32 destination rank                            60 u32 checksum of the 60 bytes before
- *     28 u16 source tag, u16 0
+ *     28 u16 source tag, u16 slots
  *
- * `value` is the deadline (REQUEST, see `deadline.ts`), the status (REPLY, HELLO_REPLY, BULK_DATA, PROOF) or the length wanted
- * (BULK_PULL). `bulk` is the length of data to be pulled (REQUEST) or the offset in it (BULK_*).
+ * `value` is the deadline (REQUEST, see `deadline.ts`), the status (REPLY, HELLO_REPLY, BULK_DATA, PROOF), the step (SHARE) or the length
+ * wanted (BULK_PULL). `bulk` is the length of data to be pulled (REQUEST) or the offset in it (BULK_*).
+ * Unless `slots` is 0, the data is not part of the frame, but in those slots of the connection's shared memory (`../sharing/sharing.ts`).
  * HELLO and HELLO_REPLY keep their layout in all versions of the wire, so that any two can tell each other apart. Engines send
  * a nonce behind them; then each shows in a PROOF that it belongs to the system (`../connection/proof.ts`).
  *
@@ -36,6 +37,7 @@ export const FrameType = {
   HELLO: 5,
   HELLO_REPLY: 6,
   PROOF: 7,
+  SHARE: 8,
 } as const;
 
 /** Flags of a REQUEST. */
@@ -46,6 +48,12 @@ export const FrameFlag = {
   NO_TIMEOUT: 2,
 } as const;
 export const FRAME_FLAGS_KNOWN = FrameFlag.NO_REPLY | FrameFlag.NO_TIMEOUT;
+
+/** Flags of a HELLO_REPLY. A client ignores those that it does not know. */
+export const HelloFlag = {
+  /** The server accepts SHARE frames. */
+  SHARES_MEMORY: 1,
+} as const;
 
 export class FrameHeader {
   version = WIRE_VERSION;
@@ -58,6 +66,7 @@ export class FrameHeader {
   srcRank = NO_RANK;
   dstRank = NO_RANK;
   srcTag = 0;
+  slots = 0;
   groupVersion = 0;
   /** Signed words of the HLC: as a bigint it would cost as much as all other fields. */
   hlcHigh = 0;
@@ -85,6 +94,7 @@ export class FrameHeader {
     this.srcRank = rankAt(view, at + 20);
     this.dstRank = rankAt(view, at + 24);
     this.srcTag = view.getUint16(at + 28, true);
+    this.slots = view.getUint16(at + 30, true);
     this.groupVersion = view.getUint32(at + 32, true);
     this.hlcLow = view.getInt32(at + 36, true);
     this.hlcHigh = view.getInt32(at + 40, true);
@@ -92,19 +102,19 @@ export class FrameHeader {
     this.bodyLength = view.getUint32(at + 48, true);
     this.dataLength = view.getUint32(at + 52, true);
     this.bulk = view.getUint32(at + 56, true);
-    return this.length === HEADER_BYTES + this.bodyLength + this.dataLength;
+    return this.length === HEADER_BYTES + this.bodyLength + (this.slots === 0 ? this.dataLength : 0);
   }
 
   /** Writes the header, with its length and checksum, at `at`. */
   write(view: DataView, at: number): void {
     view.setUint32(at, MAGIC | this.version, true);
-    view.setUint32(at + 4, HEADER_BYTES + this.bodyLength + this.dataLength, true);
+    view.setUint32(at + 4, HEADER_BYTES + this.bodyLength + (this.slots === 0 ? this.dataLength : 0), true);
     view.setUint32(at + 8, this.type | (this.flags << 8) | (this.dstTag << 16), true);
     view.setUint32(at + 12, this.opcode, true);
     view.setUint32(at + 16, this.rpcId, true);
     view.setUint32(at + 20, this.srcRank, true);
     view.setUint32(at + 24, this.dstRank, true);
-    view.setUint32(at + 28, this.srcTag, true);
+    view.setUint32(at + 28, this.srcTag | (this.slots << 16), true);
     view.setUint32(at + 32, this.groupVersion, true);
     view.setInt32(at + 36, this.hlcLow, true);
     view.setInt32(at + 40, this.hlcHigh, true);

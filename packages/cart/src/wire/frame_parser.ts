@@ -1,8 +1,10 @@
 import { DaosError } from '@daos/common';
+import { assert } from '@daos/gurt';
 
 import { FrameHeader, HEADER_BYTES } from './frame.js';
 import { traceFrame } from './frame_trace.js';
-import { BODY_BYTES_MAX, DATA_BYTES_MAX } from '../limits.js';
+import { BODY_BYTES_MAX, DATA_BYTES_MAX, INLINE_BYTES_MAX } from '../limits.js';
+import type { SharedRegion } from '../provider/provider.js';
 
 /** Data longer than this is written to where it is wanted as it arrives. */
 export const LANDING_MIN = 32 * 1024;
@@ -33,6 +35,8 @@ const shared: { buffer: Buffer; view: DataView } = { buffer: Buffer.alloc(0), vi
  * chunks is put together in a buffer of its own; long data goes to its destination, each byte copied once.
  */
 export class FrameParser {
+  /** Where the data of frames with `slots` is. */
+  region: SharedRegion | undefined;
   private readonly header = new FrameHeader();
   private stopped = false;
 
@@ -125,6 +129,10 @@ export class FrameParser {
     if (header.dataLength > DATA_BYTES_MAX) {
       throw new DaosError('PROTO', `data of ${header.dataLength} bytes exceeds the limit of ${DATA_BYTES_MAX}`);
     }
+    // Inline data needs no permission, so with slots each header of 64 bytes would make a server allocate 128 KiB.
+    if (header.slots !== 0 && (!this.region || header.dataLength <= INLINE_BYTES_MAX)) {
+      throw new DaosError('PROTO', 'unexpected data in shared memory');
+    }
     const data = header.dataLength <= LANDING_MIN ? header.dataLength : 0;
     return HEADER_BYTES + header.bodyLength + data;
   }
@@ -153,7 +161,14 @@ export class FrameParser {
   private deliver(buf: Buffer, view: DataView, at: number, length: number, isShared: boolean): number {
     const header = this.header;
     const bodyStart = at + HEADER_BYTES;
-    if (header.dataLength > LANDING_MIN) {
+    if (header.slots !== 0) {
+      const target = this.receiver.landing(header);
+      if (this.stopped) return at + length;
+      assert(this.region, 'the header was checked');
+      this.region.take(header.slots, header.dataLength, target);
+      traceFrame('received', header);
+      this.receiver.onFrame(header, buf, view, bodyStart, target?.subarray(0, header.dataLength), isShared);
+    } else if (header.dataLength > LANDING_MIN) {
       this.keepBody(buf, view, bodyStart, isShared);
       this.target = this.receiver.landing(header);
       this.landedBytes = 0;

@@ -1,5 +1,7 @@
 import type { Counter } from '@daos/gurt';
 
+import { INLINE_BYTES_MAX } from '../limits.js';
+import type { SharedRegion } from '../provider/provider.js';
 import { BodyWriter } from './body_writer.js';
 import { FrameHeader, HEADER_BYTES } from './frame.js';
 import { traceFrame } from './frame_trace.js';
@@ -18,9 +20,14 @@ export class FrameWriter {
   private readonly out = new BodyWriter();
   /** Bytes of data that wait to be taken, not counting what was copied. */
   attachedBytes = 0;
+  /** Takes bulk data while it has free space. */
+  region: SharedRegion | undefined;
   private unsentFrames = 0;
 
-  constructor(private readonly frames?: Counter) {}
+  constructor(
+    private readonly frames?: Counter,
+    private readonly sharedBytes?: Counter,
+  ) {}
 
   /** Frames that wait to be taken. */
   get frameCount(): number {
@@ -47,20 +54,28 @@ export class FrameWriter {
     return this.out;
   }
 
-  /** Finishes the frame with `dataLength` bytes of `data` behind it. Long blocks are not copied. */
+  /** Finishes the frame with `dataLength` bytes of `data` behind it. Long blocks are not copied, except to shared memory. */
   end(data: readonly Uint8Array[] = [], dataLength = 0): void {
     const { out, header } = this;
     header.bodyLength = out.pos - out.start - HEADER_BYTES;
     header.dataLength = dataLength;
+    header.slots = dataLength > INLINE_BYTES_MAX ? this.share(data, dataLength) : 0;
     this.unsentFrames++;
     this.frames?.increment();
     traceFrame('sent', header);
     header.write(out.view, out.start);
     if (dataLength > 0 && dataLength <= COPY_MAX) for (const block of data) out.encoded(block);
     out.end();
-    if (dataLength <= COPY_MAX) return;
+    if (dataLength <= COPY_MAX || header.slots !== 0) return;
     this.attachedBytes += dataLength;
     for (const block of data) if (block.length > 0) out.attach(block);
+  }
+
+  private share(data: readonly Uint8Array[], dataLength: number): number {
+    // If the caller has detached a block since, what the slots held before would pass for its data.
+    const slots = this.region && totalLength(data) === dataLength ? this.region.put(data) : 0;
+    if (slots !== 0) this.sharedBytes?.increment(dataLength);
+    return slots;
   }
 
   take(): Uint8Array[] {

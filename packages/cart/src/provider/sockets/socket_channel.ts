@@ -3,7 +3,8 @@ import type { Socket } from 'node:net';
 import type { Address } from '../../connection/address.js';
 import { componentOf } from '../../connection/tls_identity.js';
 import { SILENCE_MS_MAX } from '../../limits.js';
-import type { Channel, ChannelReceiver } from '../provider.js';
+import type { Channel, ChannelReceiver, MemoryExchange } from '../provider.js';
+import { mailboxExchange } from './memory_exchange.js';
 import { tuneSocket } from './send_buffer.js';
 import type { SocketReader } from './socket_reader.js';
 
@@ -25,6 +26,11 @@ export class SocketChannel implements Channel {
 
   get component(): string | undefined {
     return componentOf(this.socket);
+  }
+
+  /** Only over a Unix socket. A TCP socket that was reset has no peer either, but still its own address. */
+  get memoryExchange(): MemoryExchange | undefined {
+    return this.peer === undefined && this.socket.localAddress === undefined ? mailboxExchange : undefined;
   }
 
   get unsentBytes(): number {
