@@ -1,5 +1,6 @@
 import { connect, type Socket } from 'node:net';
 
+import { unixName } from '../src/connection/address.js';
 import { DEADLINE_GRACE_MS, wireTime } from '../src/wire/deadline.js';
 import { FrameHeader, FrameType, HEADER_BYTES } from '../src/wire/frame.js';
 import { HELLO, helloSelf } from '../src/wire/hello.js';
@@ -52,8 +53,9 @@ export class RawClient {
     return new RawClient(socket);
   }
 
-  static async connect(server: CartContext): Promise<RawClient> {
-    const socket = connect(server.port, '127.0.0.1');
+  static async connect(server: CartContext, over: 'tcp' | 'unix' = 'tcp'): Promise<RawClient> {
+    const address = { host: '127.0.0.1', port: server.port };
+    const socket = over === 'tcp' ? connect(address) : connect(unixName(address)!);
     await new Promise((resolve, reject) => socket.once('connect', resolve).once('error', reject));
     return new RawClient(socket);
   }
