@@ -12,6 +12,7 @@ interface Addon {
   crc32cChunks(data: Uint8Array, firstBytes: number, chunkBytes: number, out: Uint32Array): number;
   readonly crc32cImplementation: string;
   digestUpdate(type: number, state: Int32Array, data: Uint8Array): void;
+  md5Update(states: readonly Int32Array[], data: readonly Uint8Array[], length: number): void;
   fuseMount(directory: string, source: string, type: string, flags: number, options: string, cwd: string): number;
   fuseLoopAttach(): { fd: number; path: string };
   fuseMountHelper(helper: string, directory: string, options: string): number | string;

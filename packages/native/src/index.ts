@@ -1,7 +1,7 @@
 export type { PeerCredentials, UserNames } from './addon.js';
 export { BusyPoll } from './busy_poll.js';
 export { crc32c, crc32cChunks, crc32cImplementation, fastCrc32, fastCrc32c } from './checksum.js';
-export { digestUpdate } from './digest.js';
+export { MD5_LANES_MAX, digestUpdate, md5Update } from './digest.js';
 export { DurableFile } from './files/durable_file.js';
 export {
   fileXattr,

@@ -1,5 +1,6 @@
 #include "../addon.h"
 #include "digest_kernels.h"
+#include "md5_kernel.h"
 
 namespace daos {
 namespace {
@@ -46,10 +47,35 @@ void DigestUpdate(const Napi::CallbackInfo& info) {
   Update(type, reinterpret_cast<uint32_t*>(state.Data()), data.Data(), data.ByteLength());
 }
 
+// md5Update(states: Int32Array[], data: Uint8Array[], length): goes on from each state, in place, over the start of its data.
+void Md5Update(const Napi::CallbackInfo& info) {
+  const Napi::Env env = info.Env();
+  const Napi::Array given_states = info[0].As<Napi::Array>();
+  const Napi::Array given_data = info[1].As<Napi::Array>();
+  const size_t length = info[2].As<Napi::Number>().Uint32Value();
+  const uint32_t lanes = given_states.Length();
+  if (lanes == 0 || lanes > kMd5LanesMax) throw Napi::RangeError::New(env, "MD5 takes one to three streams");
+  if (length % kMd5BlockBytes != 0) throw Napi::RangeError::New(env, "MD5 takes whole blocks");
+  uint32_t* states[kMd5LanesMax];
+  const uint8_t* data[kMd5LanesMax];
+  for (uint32_t lane = 0; lane < lanes; lane++) {
+    Napi::Int32Array state = given_states.Get(lane).As<Napi::Int32Array>();
+    const Napi::Uint8Array bytes = given_data.Get(lane).As<Napi::Uint8Array>();
+    if (state.ElementLength() != kMd5Words) throw Napi::RangeError::New(env, "the state of this digest has another length");
+    if (bytes.ElementLength() < length) throw Napi::RangeError::New(env, "the data is shorter than the length");
+    states[lane] = reinterpret_cast<uint32_t*>(state.Data());
+    data[lane] = bytes.Data();
+  }
+  if (lanes == 1) Md5Blocks<1>(states, data, length);
+  else if (lanes == 2) Md5Blocks<2>(states, data, length);
+  else Md5Blocks<kMd5LanesMax>(states, data, length);
+}
+
 }  // namespace
 
 void InitDigest(Napi::Env env, Napi::Object exports) {
   exports.Set("digestUpdate", Napi::Function::New(env, DigestUpdate));
+  exports.Set("md5Update", Napi::Function::New(env, Md5Update));
 }
 
 }  // namespace daos
