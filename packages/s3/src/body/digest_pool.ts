@@ -7,13 +7,21 @@ import { createHasher, type HashName } from './checksums.js';
 const THREAD_BYTES_MIN = 128 << 10;
 const THREADS_MAX = 4;
 const BLOCK_BYTES = 1 << 20;
-/** Of one thread: one is being filled while the others are hashed. */
-const BLOCKS_MAX = 4;
+/** A thread keeps so many unhashed while it waits for data of other streams. One socket can deliver a few MiB in a row. */
+const HELD_BLOCKS_MAX = 8;
+/** Of one thread: beside those that it holds, one is being filled while the others are hashed. */
+const BLOCKS_MAX = HELD_BLOCKS_MAX + 4;
+/** Clients that send a few bytes at a time would take a million entries to fill a block. */
+const ENTRIES_MAX = 1024;
 
 type Entry =
   | { readonly kind: 'begin'; readonly job: number; readonly names: readonly HashName[] }
-  | { readonly kind: 'data'; readonly job: number; readonly at: number; readonly length: number }
+  | { readonly kind: 'data'; readonly job: number; readonly at: number; length: number }
   | { readonly kind: 'end'; readonly job: number };
+
+export interface DigestThreadOptions {
+  readonly heldBlocksMax: number;
+}
 
 export interface DigestBatch {
   readonly block: ArrayBuffer;
@@ -21,7 +29,7 @@ export interface DigestBatch {
 }
 
 export interface DigestReply {
-  readonly block: ArrayBuffer;
+  readonly blocks: readonly ArrayBuffer[];
   readonly digests: readonly (readonly [job: number, readonly Uint8Array[]])[];
 }
 
@@ -59,14 +67,17 @@ export class DigestPool {
 }
 
 /**
- * The data of all its jobs is copied into one block, which goes to the thread when it is full or the event loop's turn ends. So a client that
- * stalls holds no block.
+ * The data of all its jobs is copied into one block, so a client that stalls holds no block. The block goes to the thread when it is full,
+ * or after the event loop's turn if a job has ended. A job that is alone need not wait for others, so its blocks go after every turn.
  */
 class DigestThread {
   jobCount = 0;
   failure: Error | undefined;
-  private readonly worker = new Worker(new URL('digest_thread.js', import.meta.url));
+  private readonly worker = new Worker(new URL('digest_thread.js', import.meta.url), {
+    workerData: { heldBlocksMax: HELD_BLOCKS_MAX } satisfies DigestThreadOptions,
+  });
   private readonly spares = Array.from({ length: BLOCKS_MAX }, () => new ArrayBuffer(BLOCK_BYTES));
+  private sending: NodeJS.Immediate | undefined;
   private open: { readonly bytes: Uint8Array<ArrayBuffer>; readonly entries: Entry[]; used: number } | undefined;
   /** For a spare block. */
   private readonly waiting: (() => void)[] = [];
@@ -90,9 +101,12 @@ class DigestThread {
       const { bytes, entries, used } = this.open;
       const part = data.subarray(done, done + BLOCK_BYTES - used);
       bytes.set(part, used);
-      entries.push({ kind: 'data', job, at: used, length: part.length });
+      const last = entries.at(-1);
+      if (last?.kind === 'data' && last.job === job) last.length += part.length;
+      else entries.push({ kind: 'data', job, at: used, length: part.length });
       done += part.length;
       if ((this.open.used += part.length) === BLOCK_BYTES) this.send();
+      else if (this.jobCount === 1 || entries.length >= ENTRIES_MAX) this.sendSoon();
     }
   }
 
@@ -108,6 +122,7 @@ class DigestThread {
   private async add(entry: Entry): Promise<void> {
     while (!this.open) await this.openBlock();
     this.open.entries.push(entry);
+    if (entry.kind === 'end') this.sendSoon();
   }
 
   /** Without a spare block it waits for one; call it again then. */
@@ -116,18 +131,23 @@ class DigestThread {
     const block = this.spares.pop();
     if (!block) return new Promise((resolve) => this.waiting.push(resolve));
     this.open = { bytes: new Uint8Array(block), entries: [], used: 0 };
-    setImmediate(() => this.send());
+  }
+
+  private sendSoon(): void {
+    this.sending ??= setImmediate(() => this.send());
   }
 
   private send(): void {
+    clearImmediate(this.sending);
+    this.sending = undefined;
     if (!this.open) return;
     const { bytes, entries } = this.open;
     this.open = undefined;
     this.worker.postMessage({ block: bytes.buffer, entries } satisfies DigestBatch, [bytes.buffer]);
   }
 
-  private received({ block, digests }: DigestReply): void {
-    this.spares.push(block);
+  private received({ blocks, digests }: DigestReply): void {
+    this.spares.push(...blocks);
     for (const wake of this.waiting.splice(0)) wake();
     for (const [job, values] of digests) {
       this.ending.get(job)?.resolve(values.map((value) => Buffer.from(value)));
