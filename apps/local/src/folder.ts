@@ -27,6 +27,8 @@ const SERVERS_MAX = 9;
 export interface FolderOptions {
   readonly dir: string;
   readonly targets?: number | undefined;
+  /** Without `targets`, a new system gets as many as suit this host's cores. Default: two on any host. */
+  readonly targetsByCores?: boolean | undefined;
   /** Engines of each server. */
   readonly engines?: number | undefined;
   /** Processes of daos_server, each with a replica of the management service. */

@@ -1,8 +1,10 @@
-import type { PortClaims } from '@daos/gurt';
+import { usableCpus, type PortClaims } from '@daos/gurt';
 
 import type { EnginePlan, FolderOptions, ServerPlan } from './folder.js';
 
 const TARGETS_DEFAULT = 2;
+/** Each target has its own compiled code, caches and reserve of space, which one host's clients rarely repay beyond this. */
+const TARGETS_BY_CORES_MAX = 4;
 const ENGINES_DEFAULT = 1;
 const SERVERS_DEFAULT = 1;
 /** Tags 0 and 1 (system, SWIM) come before the targets' own ports. */
@@ -33,17 +35,23 @@ class PortChooser {
   }
 }
 
+/** Of each engine. Half of the cores are left to the gateway, the mount and the applications of the same host. */
+export function targetsForCores(cores: number, engines: number): number {
+  return Math.max(1, Math.min(TARGETS_BY_CORES_MAX, Math.floor(cores / 2 / engines)));
+}
+
 /** Ports and targets of a new system. Ports that the options name are taken as they are; servers and engines count up from them. */
 export async function planServers(options: FolderOptions, claims: PortClaims): Promise<ServerPlan[]> {
   const ports = new PortChooser(claims);
-  const targets = options.targets ?? TARGETS_DEFAULT;
+  const [serverCount, engineCount] = [options.servers ?? SERVERS_DEFAULT, options.engines ?? ENGINES_DEFAULT];
+  const targets = options.targets ?? (options.targetsByCores ? targetsForCores(usableCpus(), serverCount * engineCount) : TARGETS_DEFAULT);
   const rangeLength = SYSTEM_TAGS + targets;
   const servers: ServerPlan[] = [];
   let engineNumber = 0;
-  for (let server = 0; server < (options.servers ?? SERVERS_DEFAULT); server++) {
+  for (let server = 0; server < serverCount; server++) {
     const port = await ports.take(1, options.port === undefined ? undefined : options.port + server);
     const engines: EnginePlan[] = [];
-    for (let engine = 0; engine < (options.engines ?? ENGINES_DEFAULT); engine++) {
+    for (let engine = 0; engine < engineCount; engine++) {
       const wanted = options.fabricPort === undefined ? undefined : options.fabricPort + engineNumber * rangeLength;
       engines.push({ targets, fabricPort: await ports.take(rangeLength, wanted) });
       engineNumber++;

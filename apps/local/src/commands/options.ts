@@ -77,7 +77,7 @@ export function startOptions(): Option[] {
     ),
     option('--erasure-code', 'with four disks or more, first start only: files take 1.5 times their size instead of twice'),
     option('--size <size>', `how much the pool ${POOL_LABEL} can store, such as 100GB; it can grow later`).argParser(parseCapacity),
-    option('--targets <n>', 'targets (threads) per engine, first start only; default 2, or 1 with --disk').argParser(unsigned),
+    option('--targets <n>', 'targets (threads) per engine, first start only; default: by the cores, or 1 with --disk').argParser(unsigned),
     option('--engines <n>', 'engines (processes) of each server, first start only; default 1').argParser(unsigned),
     option('--servers <n>', 'servers, each a replica of the management service, first start only; default 1').argParser(unsigned),
     option('--listen <address>', 'IPv4 address or interface for the mounts of invited hosts; default: loopback only'),
