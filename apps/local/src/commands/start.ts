@@ -8,6 +8,7 @@ import { startConsole, type LocalConsole } from '../clients/console.js';
 import { rememberedPort } from '../clients/remembered_port.js';
 import { readRecord } from '../disks/record.js';
 import { CONTAINER_LABEL, LocalSystem, POOL_LABEL } from '../local_system.js';
+import { takeNodeAdvice } from '../node_advice.js';
 import { LocalGateway, type LocalGatewayOptions } from '../s3.js';
 import { keepStartOptions, useStartOptions } from '../start_options.js';
 import { hostReport } from './host_report.js';
@@ -27,6 +28,7 @@ export async function runStart(flags: StartFlags): Promise<void> {
     disks,
     secure: !insecure,
     growsWithDisk: true,
+    targetsByCores: true,
     takesOver: true,
     onStep: printStep,
     onRequest: service.onRequest,
@@ -59,6 +61,8 @@ export async function runStart(flags: StartFlags): Promise<void> {
       (error: unknown) => void printStep(`WARNING: no web console: ${errorMessage(error)}`),
     );
     if (webConsole) service.addresses.console = webConsole.loginUrl;
+    const advice = await takeNodeAdvice(folder.dir);
+    if (advice !== undefined) printStep(advice);
     await system.keepFiles();
     await keepStartOptions(folder.dir);
     const places = readRecord(folder.dir)?.places.flatMap((place) => place?.path ?? []) ?? [folder.dir];
