@@ -58,7 +58,8 @@ export async function main(argv: readonly string[]): Promise<void> {
       process.exitCode = 1;
     }
   }
-  const table = terminalTable(Object.keys(rows[0] ?? {}));
-  table.push(...rows.map((row) => Object.values(row)));
+  const [head = [], ...lines] = Object.keys(rows[0] ?? {}).map((name) => [name, ...rows.map((row) => String(row[name]))]);
+  const table = terminalTable(head);
+  table.push(...lines);
   process.stdout.write(`${options.json ? rows.map((row) => JSON.stringify(row)).join('\n') : table.toString()}\n`);
 }

@@ -89,7 +89,7 @@ async function measureObjects(run: Run): Promise<void> {
 
 async function measureS3(run: Run): Promise<void> {
   for (const system of ['daos', 'minio'] as const) {
-    await withServer(SERVERS[system], { dir: run.dir, targets: TARGETS }, async (client) => {
+    await withServer(SERVERS[system], { dir: run.dir }, async (client) => {
       for (let round = 0; round < run.rounds; round++) {
         run.signal.throwIfAborted();
         const rates = await runWorkloads(client, scaled(S3_OBJECTS, run), `${round}`);

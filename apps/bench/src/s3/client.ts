@@ -2,19 +2,21 @@ import { Agent, request } from 'node:http';
 
 import { signRequest, type Credentials } from '@daos/s3/testing';
 
+import type { Endpoint } from './load.js';
+
 export interface Reply {
   readonly bytes: number;
   /** Empty for the data of an object, which is only counted. */
   readonly text: string;
 }
 
-/** The least that an S3 client can do, so that it leaves the CPUs to the server: unsigned payloads, no checksums, no retries. */
-export class S3Client {
+/** For setup and listings: unsigned payloads, no checksums, no retries. `runLoad` sends the timed PUTs and GETs. */
+export class S3Client implements Endpoint {
   private readonly agent = new Agent({ keepAlive: true });
 
   constructor(
-    private readonly port: number,
-    private readonly credentials: Credentials,
+    readonly port: number,
+    readonly credentials: Credentials,
   ) {}
 
   /** Throws unless the status is 2xx. */

@@ -44,7 +44,7 @@ async function startDaos(dir: string, { targets, disks, erasureCode }: Layout): 
     disks === undefined
       ? { size: POOL_BYTES }
       : { disks: await makeDisks(dir, disks), erasureCode, capacity: POOL_BYTES / 2n, growsWithDisk: true };
-  const system = new LocalSystem({ dir: join(dir, 'system'), targets, ...storage });
+  const system = new LocalSystem({ dir: join(dir, 'system'), targets, targetsByCores: true, ...storage });
   try {
     await system.start();
     const gateway = await LocalGateway.start(system, 0);
