@@ -50,7 +50,7 @@ install_for_release() {
   install_for_build
   install_debian fuse3 pkg-config sqlite3 rsync fio hdf5-tools libmpich-dev mpich iproute2 acl attr e2fsprogs xfsprogs btrfs-progs \
     protobuf-compiler protoc-gen-go protoc-gen-go-grpc golang-github-golang-protobuf-1-5-dev golang-google-grpc-dev \
-    curl runc nftables chromium prometheus openssl zstd samba samba-vfs-modules smbclient
+    curl runc nftables chromium prometheus openssl unzip zstd samba samba-vfs-modules smbclient
   install_go
   # The largest dependencies of the Go tests are compiled while no test competes.
   CGO_ENABLED=1 CC=cc GO111MODULE=off GOPATH=/usr/share/gocode go build google.golang.org/grpc testing

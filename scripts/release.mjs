@@ -1,7 +1,7 @@
 // @ts-check
 // npm run release [-- --built] [-- --to DIR]: what machines run and nothing else, for this platform: Debian packages, and archives with
 // and without Node.js. --built takes what is built already, --no-node leaves out the variants with Node.js, --quick makes Debian packages only
-// (where there is dpkg), which are larger, and leaves out the C SDK and the Python wheel.
+// (where there is dpkg), which are larger, and leaves out the C SDK and the Python wheel. Node.js is downloaded once, into DAOS_DOWNLOADS.
 import { readdirSync } from 'node:fs';
 import { join, relative } from 'node:path';
 import { parseArgs } from 'node:util';

@@ -33,7 +33,8 @@ export const ARTIFACTS = {
     await (await import('./release/packages.mjs')).makePackages(programs, quick ? undefined : sdk, places);
     if (!quick) for (const wheel of readdirSync(join(sdk, 'python'))) cpSync(join(sdk, 'python', wheel), join(to, wheel));
   },
-  'node-packages': async (places) => (await import('./release/packages.mjs')).makeNodePackages(places),
+  'node-packages': async (places) =>
+    (await import('./release/packages.mjs')).makeNodePackages(places.quick ? undefined : places.sdk, places),
 };
 
 /**

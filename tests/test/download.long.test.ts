@@ -1,4 +1,5 @@
-import { execFile, spawn, type ChildProcess } from 'node:child_process';
+import { execFile, execFileSync, spawn, type ChildProcess } from 'node:child_process';
+import { hash } from 'node:crypto';
 import { once } from 'node:events';
 import {
   chmodSync,
@@ -165,4 +166,15 @@ describe('the archive with Node.js', () => {
     running = await start('--engines=2', '--targets=1');
     expect(await daos('cat', 'daos://tank/home/licence')).toBe(readFileSync(join(WORKSPACE, 'LICENSE'), 'utf8'));
   }, 600_000);
+
+  it("has Node.js 24, with a code cache for the bridge, the licences of its libraries, and OpenSSL's files below its own prefix", () => {
+    const prefix = join(release.programsDir, '../lib/daos/node');
+    expect(execFileSync(join(prefix, 'bin/node'), ['--version'], { encoding: 'utf8' })).toMatch(/^v24\./);
+    const bridge = readFileSync(join(prefix, '../bridge/index.cjs'));
+    expect(readdirSync(join(prefix, 'bin'))).toEqual([`bridge-${hash('sha1', bridge)}.cache`, 'node']);
+    expect(execFileSync('find', [prefix, '-type', 'f', '-perm', '/022'], { encoding: 'utf8' })).toBe('');
+    if (process.arch !== 'x64') return;
+    expect(readFileSync(join(prefix, 'lib/libcrypto.so.3')).includes('OPENSSLDIR: "/usr/lib/daos/node/ssl"\0')).toBe(true);
+    expect(readFileSync(join(prefix, 'THIRD_PARTY_NOTICES'), 'utf8')).toMatch(/GNU GENERAL PUBLIC LICENSE.*^openssl .*Apache License/ms);
+  });
 });

@@ -41,7 +41,7 @@ export function makeDeb(
     Section: 'admin',
     Priority: 'optional',
     // A Node.js that was installed otherwise does as well.
-    ...(name === 'daos-node' ? {} : { Recommends: ['nodejs (>= 20.17) | daos-node', ...recommends].join(', ') }),
+    ...(name === 'daos-node' ? {} : { Recommends: ['daos-node | nodejs (>= 20.17)', ...recommends].join(', ') }),
     Depends: [...systemLibrariesOf(root), ...depends].join(', '),
     Description: `${summary}\n DAOS keeps objects, key-value stores and files on many servers.`,
   };
@@ -67,7 +67,7 @@ export function makeDeb(
   if (name === 'daos-node') {
     write(
       join(root, 'usr/share/lintian/overrides', name),
-      "# Node.js's own build links zlib statically.\ndaos-node: embedded-library zlib *\n",
+      '# Node.js comes with the libraries that it was built for.\ndaos-node: embedded-library *\n',
     );
   }
   write(join(root, 'usr/share/doc', name, 'changelog.gz'), gzipSync(changelogOf(name, version), { level: 9 }));

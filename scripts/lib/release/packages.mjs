@@ -1,13 +1,15 @@
 // @ts-check
 // What machines install: Debian packages and archives, from trees that are laid out already.
-import { cpSync, existsSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
+import { execFileSync } from 'node:child_process';
+import { cpSync, mkdirSync, mkdtempSync, rmSync } from 'node:fs';
 import { tmpdir } from 'node:os';
-import { dirname, join } from 'node:path';
+import { join } from 'node:path';
 
-import { fail, rootManifest, run } from '../workspace.mjs';
+import { rootManifest, run } from '../workspace.mjs';
 import { PACKAGES } from './contents.mjs';
 import { hasDpkg, makeDeb } from './deb.mjs';
 import { linkDuplicates } from './files.mjs';
+import { NODE_PREFIX, layOutNode } from './node.mjs';
 import { ARCHIVE_LIBDIR, makeSdkTrees } from './sdk.mjs';
 
 /** @typedef {{ to: string, quick?: boolean | undefined }} Destination `quick`: uncompressed Debian packages, and no archive beside them */
@@ -40,43 +42,28 @@ export function makePackages(programs, sdk, { to, quick }) {
 }
 
 /**
- * Adds this Node.js, which the programs prefer: one more Debian package, and the archive of `makePackages` with it.
+ * Adds the pinned Node.js, which the programs prefer: one more Debian package, and the archive of `makePackages` with it.
+ * @param {string | undefined} sdk its prefix
  * @param {Destination} destination
  * @returns {Promise<void>}
  */
-export function makeNodePackages({ to, quick }) {
-  checkNodeAlone();
+export function makeNodePackages(sdk, { to, quick }) {
   return inWorkDirectory(to, async (work) => {
     const root = join(work, 'daos-node');
-    const target = join(root, 'usr/lib/daos/node');
-    cpSync(process.execPath, join(target, 'bin/node'));
-    await run('strip', ['--strip-unneeded', join(target, 'bin/node')], { what: 'strip' });
-    cpSync(nodeLicence(), join(target, 'LICENSE'));
+    const nodeVersion = await layOutNode(join(root, NODE_PREFIX), join(work, 'conda'));
+    if (sdk !== undefined) {
+      // The SDK's own code cache fits only the Node.js that built it.
+      const env = { ...process.env, DAOS_NODE: join(root, NODE_PREFIX, 'bin/node'), NODE_OPTIONS: '' };
+      execFileSync(join(sdk, 'lib/daos/bridge/daos_bridge'), ['--write-cache', '--beside-node'], { env });
+    }
     if (!quick) {
       await run('tar', ['-C', work, '-xzf', join(to, `${TOP}.tar.gz`)], { what: 'tar' });
       cpSync(root, join(work, TOP), COPY);
       await archive(work, join(to, `${TOP}-with-node.tar.gz`));
     }
-    const definition = { name: 'daos-node', summary: `Node.js ${process.versions.node} for the programs of DAOS` };
+    const definition = { name: 'daos-node', summary: `Node.js ${nodeVersion} for the programs of DAOS` };
     if (hasDpkg()) makeDeb(root, definition, version, to, { quick });
   });
-}
-
-/**
- * Node.js of some distributions is spread over many libraries.
- * @returns {void}
- */
-function checkNodeAlone() {
-  const isSpread = Object.entries(process.config.variables).some(([name, value]) => name.startsWith('node_shared') && value === true);
-  if (isSpread) fail('this Node.js needs libraries of this machine: run this with one of nodejs.org, or leave it out with --no-node');
-}
-
-/** @returns {string} */
-function nodeLicence() {
-  const prefix = join(dirname(process.execPath), '..');
-  const places = ['LICENSE', 'share/doc/node/LICENSE', 'share/doc/nodejs/LICENSE', 'share/doc/nodejs/copyright'];
-  const found = places.map((path) => join(prefix, path)).find(existsSync);
-  return found ?? fail(`the licence of Node.js is not in ${prefix}: run this with one of nodejs.org, or leave it out with --no-node`);
 }
 
 /**

@@ -26,15 +26,16 @@ const GCC_OF_GLIBCXX = [
  * @returns {string[]} Debian dependencies; none for a package without binaries
  */
 export function systemLibrariesOf(root) {
-  const binaries = readdirSync(root, { recursive: true, withFileTypes: true })
-    .filter((entry) => entry.isFile())
+  const files = readdirSync(root, { recursive: true, withFileTypes: true }).filter((entry) => entry.isFile());
+  const binaries = files
     .map((entry) => readFileSync(join(entry.parentPath, entry.name)))
     .filter((content) => content.subarray(0, 4).toString('latin1') === '\x7fELF')
     .map((content) => content.toString('latin1'));
   /** @type {(pattern: RegExp) => number} */
   const highest = (pattern) => Math.max(...binaries.flatMap((text) => [...text.matchAll(pattern)].map(([, minor]) => Number(minor))));
   const glibc = highest(/\0GLIBC_2\.(\d+)/g);
-  const glibcxx = highest(/\0GLIBCXX_3\.4\.(\d+)/g);
+  const carriesGlibcxx = files.some(({ name }) => name === 'libstdc++.so.6');
+  const glibcxx = carriesGlibcxx ? -1 : highest(/\0GLIBCXX_3\.4\.(\d+)/g);
   const [, gcc] = GCC_OF_GLIBCXX.find(([lowest]) => glibcxx >= lowest) ?? [];
   const uuid = binaries.some((text) => text.includes('\0libuuid.so.1\0')) ? ['libuuid1'] : [];
   return [...(glibc >= 0 ? [`libc6 (>= 2.${glibc})`] : []), ...(gcc === undefined ? [] : [`libstdc++6 (>= ${gcc})`]), ...uuid];
