@@ -21,11 +21,13 @@ export class Truncations {
   /** Whether to fail a read of pages that has found only `foundBytes`. */
   refuses(read: PageRead, foundBytes: number): boolean {
     const { node, offset, wantedBytes } = read;
-    const isRepeated = this.refused.some(
-      (one) => one.node === node && one.offset <= offset && offset < one.offset + BigInt(one.wantedBytes),
-    );
-    // The kernel requests no page beyond the end that it knows.
-    if (!isRepeated && wantedBytes > PAGE_BYTES_MAX && wantedBytes - foundBytes >= PAGE_BYTES_MAX) {
+    const earlier = this.refused.filter((one) => one.node === node);
+    // A second attempt reads one folio, which is aligned to its size.
+    const isFolio = offset % BigInt(wantedBytes) === 0n;
+    const isRepeated = isFolio && earlier.some((one) => one.offset <= offset && offset < one.offset + BigInt(one.wantedBytes));
+    // The kernel requests no page beyond the end that it knows. It may ask for a single page without a read-ahead, but not beside one.
+    const mayBeAhead = wantedBytes > PAGE_BYTES_MAX || earlier.length > 0;
+    if (!isRepeated && mayBeAhead && wantedBytes - foundBytes >= PAGE_BYTES_MAX) {
       this.refused = [...this.refused.slice(1 - REFUSALS_MAX), read];
       return true;
     }

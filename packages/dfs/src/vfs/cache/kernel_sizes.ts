@@ -20,6 +20,11 @@ export class KernelSizes {
     if (node.lookups === 0 || size < node.kernelSize) node.kernelSize = size;
   }
 
+  /** A read that began at the tick `at` has found the end. A notification with a larger size from before that would make the kernel ignore it. */
+  ended(node: Node, end: bigint, at: number): void {
+    if (end < node.size) node.sizeRefutedAt = Math.max(node.sizeRefutedAt, at);
+  }
+
   /** The kernel extends its size by a program's write. */
   written(node: Node, end: bigint): void {
     if (end > node.kernelSize) node.kernelSize = end;
@@ -40,6 +45,7 @@ export class KernelSizes {
   }
 
   private isBehind(node: Node): boolean {
+    if (node.contentAt < node.sizeRefutedAt) return false;
     return node.openCount > 0 && node.size > node.kernelSize && isFile(node.inode) && this.context.options.kernel.extendSize !== undefined;
   }
 

@@ -137,6 +137,8 @@ export class Node {
   dropping: Promise<unknown> | undefined;
   /** The kernel's size of it is at least this. See `KernelSizes`. */
   kernelSize = 0n;
+  /** The tick at which the latest read began that found an end below `size`. */
+  sizeRefutedAt = 0;
   /** Until then the kernel may use its attributes without asking. */
   toldUntilMs = 0;
   /** Calls in progress that modify its content, for which the kernel may hold locks. */

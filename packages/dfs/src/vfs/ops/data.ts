@@ -185,6 +185,7 @@ export class Data {
       if (node.isContentLost) throw this.gone(node, 'read');
       if (absence?.past) ({ length } = await store.read(node.inode, into, offset, absence.past.epoch));
     }
+    if (length < into.length) context.sizes.ended(node, offset + BigInt(length), begunAt);
     const extending = fillsPages && !isDirect ? context.sizes.beforePages(node, end) : undefined;
     if (extending) await extending;
     if (length < into.length) context.sizes.told(node, offset + BigInt(length));
