@@ -12,6 +12,7 @@ import { Reloading, errorMessage, getLogger, optimizeSooner, readPem, steadyOutp
 import { answerHeartbeats } from '@daos/gurt/internal';
 import { Gateway, type GatewayOptions } from '@daos/s3';
 
+import { keepHeapSmall } from './heap.js';
 import { gatewayProgram, type Address, type GatewayFlags } from './program.js';
 import { report, startWorkers, type Service } from './workers.js';
 
@@ -63,6 +64,7 @@ async function startGateway(flags: GatewayFlags): Promise<Service> {
     lifecycleDayMs: flags.lifecycleDay && flags.lifecycleDay * 1000,
   });
   optimizeSooner();
+  keepHeapSmall();
   if (cluster.isWorker) process.on('message', () => void gateway.metricValues().then((metrics) => report({ metrics })));
   const stop = async (): Promise<void> => {
     await gateway.drain(flags.drainTimeout * 1000);

@@ -12,8 +12,8 @@ import { NO_CONTENT } from '../annotation.js';
 import { FILE_FIELDS, fetchEntries, fetchEntry, kindOf, type Entry } from '../entries.js';
 import type { ByteString } from '../key.js';
 
-/** The objects of an entry and of its two leases take 2.9 KB of Node.js 24's heap. */
-export const FACT_BYTES = 3072;
+/** The objects of an entry and of its two leases take 2.9 KB of Node.js 24's heap, a trace takes 0.6 KB, and the heap needs room to grow. */
+export const FACT_BYTES = 6144;
 const NAME_BYTES = 32;
 const READS_IN_FLIGHT = 16;
 
