@@ -135,6 +135,22 @@ describe('the cache of keys', () => {
     await small.close();
   });
 
+  it.each<[string, (keyspace: Keyspace, key: string) => Promise<unknown>]>([
+    ['a listing', (keyspace, prefix) => keyspace.list(ROOT, { ...PAGE, prefix })],
+    ['a HEAD', (keyspace, key) => keyspace.open(key, ROOT, { isInfoOnly: true })],
+  ])('loads no key that is downloaded once, after %s', async (_, find) => {
+    const budget = new CacheBudget(MIB);
+    const keyspace = await mount(budget);
+    const get = (key: string) => keyspace.open(key, ROOT, { isWhole: true });
+    for (const key of ['a', 'b', 'c', 'hot']) await put(plain, key, key);
+    await warm(() => find(keyspace, 'hot'));
+    const { usedBytes } = budget;
+    for (const key of ['a', 'b', 'c']) await find(keyspace, key).then(() => get(key));
+    await warm(() => get('hot'));
+    expect(budget.usedBytes - usedBytes).toBe('hot'.length);
+    await keyspace.close();
+  });
+
   it('keeps no more than its budget, in all keyspaces together', async () => {
     const budget = new CacheBudget(MIB);
     const spaces = [await mount(budget), await mount(budget)];

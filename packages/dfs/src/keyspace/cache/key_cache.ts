@@ -149,6 +149,12 @@ export class KeyCache {
       this.budget.traces.set(slot, true, FACT_BYTES + contentBytes);
       return;
     }
+    // A download often follows a listing or a HEAD, and is still the first read of the content.
+    if (contentBytes > 0 && known.contentBytes === 0) {
+      known.contentBytes = contentBytes;
+      if (this.budget.traces.has(known)) this.budget.traces.set(known, true, FACT_BYTES + contentBytes);
+      return;
+    }
     const fact = this.factOf(directory.oid, name);
     if (known.isLoading || (fact && (contentBytes === 0 || (fact as EntryFact).content))) return;
     known.contentBytes = Math.max(known.contentBytes, contentBytes);
