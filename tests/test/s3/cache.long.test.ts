@@ -151,6 +151,19 @@ describe('the cache of keys', () => {
     await keyspace.close();
   });
 
+  it('serves nothing of a container that was destroyed', async () => {
+    for (let round = 0; round < 3; round++) {
+      const label = `${Bucket}-${round}`;
+      await s3.createBucket({ Bucket: label });
+      const doomed = await Keyspace.mount(await pool.contOpen(label, { mode: 'rw' }), { cache: new CacheBudget(MIB) });
+      await put(doomed, 'k', 'old');
+      await warm(() => doomed.open('k', ROOT, { isWhole: true }));
+      await pool.contDestroy(label, { force: true });
+      expect(await stateOf(doomed.open('k', ROOT, { isWhole: true })).catch(() => 'failed')).toBe('failed');
+      await doomed.close().catch(() => undefined);
+    }
+  });
+
   it('keeps no more than its budget, in all keyspaces together', async () => {
     const budget = new CacheBudget(MIB);
     const spaces = [await mount(budget), await mount(budget)];

@@ -14,6 +14,7 @@ export {
   dsContIsUnclean,
   dsContOnAggregation,
   dsContOnDamage,
+  dsContOnDestroy,
   dsContOnOpen,
   dsContOnShardClose,
   dsContOnSnapshot,

@@ -62,6 +62,7 @@ export class ContTarget {
   private rewriteHooks: RewriteHooks | undefined;
   private readonly openHooks: ((pool: Uuid, container: Uuid) => void)[] = [];
   private readonly closeHooks: (() => void)[] = [];
+  private readonly destroyHooks: ((container: Uuid) => void)[] = [];
   /** What goes on in shards without a handle, by pool and container. */
   private readonly works = new Map<string, Set<Promise<unknown>>>();
 
@@ -140,6 +141,11 @@ export class ContTarget {
   /** See `dsContOnShardClose`. */
   onShardClose(hook: () => void): void {
     this.closeHooks.push(hook);
+  }
+
+  /** See `dsContOnDestroy`. */
+  onDestroy(hook: (container: Uuid) => void): void {
+    this.destroyHooks.push(hook);
   }
 
   /** See `dsContShard`. */
@@ -242,6 +248,7 @@ export class ContTarget {
     for (const [uuid, { poolUuid, containerUuid }] of this.handles) {
       if (poolUuid === pool && containerUuid === container) this.forget(uuid);
     }
+    for (const hook of this.destroyHooks) hook(container);
     const { aggregation, departing } = this.background;
     departing.add(container);
     try {
@@ -411,6 +418,11 @@ export function dsContOnOpen(xs: TargetXstream, hook: (pool: Uuid, container: Uu
 /** Runs a hook in a target xstream in the turn in which the handles of a pool are dropped because its shard is being closed. */
 export function dsContOnShardClose(xs: TargetXstream, hook: () => void): void {
   xs.tls(CONT_TARGET).onShardClose(hook);
+}
+
+/** Runs a hook in a target xstream when a container is being destroyed there, after its handles were dropped. */
+export function dsContOnDestroy(xs: TargetXstream, hook: (container: Uuid) => void): void {
+  xs.tls(CONT_TARGET).onDestroy(hook);
 }
 
 /**

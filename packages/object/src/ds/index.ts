@@ -1,4 +1,4 @@
-import { dsContOnShardClose, dsContOnSnapshot } from '@daos/container/ds';
+import { dsContOnDestroy, dsContOnShardClose, dsContOnSnapshot } from '@daos/container/ds';
 import { dsContOnRewrite } from '@daos/container/internal';
 import type { EngineModule, Xstream } from '@daos/engine';
 import { POOL_CHILDREN } from '@daos/pool/ds';
@@ -142,6 +142,7 @@ export const objModule: EngineModule = {
         await target.dtx.decidedUpTo({ pool, container }, epoch, { rank: xs.engine.rank, target: xs.target, shard: 0 });
       });
       dsContOnRewrite(xs, sessions);
+      dsContOnDestroy(xs, (container) => sessions.find(container)?.table.evictAll());
       dsContOnShardClose(xs, () => target.closings.began());
       const children = xs.tls(POOL_CHILDREN);
       children.onReport((pool) => target.trouble.report(pool, writes));

@@ -243,6 +243,11 @@ export class LeaseTable {
     return (session.evictedMs ??= this.clock.monotonicMs());
   }
 
+  /** The container is gone. This answers the pending polls, so that clients stop trusting their leases at once. */
+  evictAll(): void {
+    for (const session of this.sessions.values()) this.evict(session);
+  }
+
   private expire(session: Session): void {
     session.isExpired = true;
     this.revoke(session);
