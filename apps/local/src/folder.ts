@@ -13,7 +13,7 @@ import { isSame } from './disks/paths.js';
 import { hasDisks, readRecord } from './disks/record.js';
 import { LOOPBACK } from './network.js';
 import { SIZES_DEFAULT, planSizes, tierBytesFor, type TierBytes, type TierSizes } from './sizes.js';
-import { writeState } from './state_file.js';
+import { readState, writeState } from './state_file.js';
 import { damagedConfig, readStoredServer } from './stored_config.js';
 
 /** The kernel's limit for a Unix socket's path, less the longest socket name that lives below the run folder. */
@@ -163,6 +163,12 @@ export class SystemFolder {
       const { port, engines } = readStoredServer(this.serverConfig(index));
       return { port, engines: engines.map((engine) => ({ targets: engine.targets, fabricPort: engine.fabric_iface_port })) };
     });
+  }
+
+  /** Of storage that has outlived its configuration. The default may be another by now, since it depends on the cores. */
+  storedTargets(): number | undefined {
+    const targets = /^targets: (\d+)$/m.exec(readState(join(this.engineStorage(0), 'scm', 'superblock')))?.[1];
+    return targets === undefined ? undefined : Number(targets);
   }
 
   serverAddress(index: number): string {

@@ -286,7 +286,8 @@ export class LocalSystem {
 
   private plan(): Promise<ServerPlan[]> {
     const { folder, options, ports } = this;
-    return folder.exists ? replanServers(folder.readPlan(), options, folder.dir, ports, folder.isCopy) : planServers(options, ports);
+    if (folder.exists) return replanServers(folder.readPlan(), options, folder.dir, ports, folder.isCopy);
+    return planServers({ ...options, targets: options.targets ?? folder.storedTargets() }, ports);
   }
 
   private async configure(plan: readonly ServerPlan[], socketDir: string): Promise<void> {
