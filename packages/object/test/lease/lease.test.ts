@@ -3,8 +3,8 @@ import { setTimeout as sleep } from 'node:timers/promises';
 import { IodType, type Epoch, type Iod } from '@daos/common';
 
 import { DcLease, DcTx, dcObjFetch, dcObjInsert, dcObjOpen, dcObjPunch, dcObjPunchAkeys, dcObjPunchDkey } from '../../src/dc/index.js';
-import { dcObjUpdate, dcTxRely, dcTxRun, type DcObject } from '../../src/dc/index.js';
-import { LEASE_MS_MAX } from '../../src/rpc.js';
+import { dcObjUpdate, dcSessionOpen, dcTxRely, dcTxRun, type DcObject } from '../../src/dc/index.js';
+import { LEASE_MS_MAX, LeaseLevel } from '../../src/rpc.js';
 import type { EcSystem } from '../ec/ec_system.js';
 import { withHeldTime } from './held_time.js';
 
@@ -118,6 +118,20 @@ describe('a lease', () => {
       await expect(create()).rejects.toMatchObject({ der: 'TX_RESTART' });
     },
   );
+
+  it.each([undefined, DKEY])('keeps a session from buffering changes until it is over (dkey %s)', async (dkey) => {
+    await begin();
+    const session = dcSessionOpen(foreign.cont, AKEY);
+    const wanted = session.lease(named.oid, dkey, { recalled: () => undefined });
+    const levelNow = () => session.acquire([wanted], LeaseLevel.EXCLUSIVE).then(() => wanted.level);
+    expect(await acquire()).toBeDefined();
+    const levels = [await levelNow()];
+    time.goOn();
+    await sleep(LEASE_MS_MAX + 10);
+    levels.push(await levelNow());
+    await session.close();
+    expect(levels).toEqual([LeaseLevel.SHARED, LeaseLevel.EXCLUSIVE]);
+  });
 
   it.each([0, 1])('is known to replica %d when the other one is lost', async (kept) => {
     await begin('RP_2G1');

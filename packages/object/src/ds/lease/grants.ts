@@ -105,6 +105,12 @@ export class LeaseGrants {
     return waitMs;
   }
 
+  /** Whether a client may still answer calls from a lease of the part. */
+  isReliedOn(container: Uuid, { oid, dkey }: ModifiedPart, nowMs: number): boolean {
+    const touched = this.containers.get(container)?.touchedBy(oid, dkey) ?? [];
+    return touched.some(({ ends }) => [...ends.values()].some(({ ms }) => nowMs < ms));
+  }
+
   /** Forgets leases that are long over. */
   sweep(nowMs: number): void {
     for (const [container, keys] of this.containers) {

@@ -31,6 +31,10 @@ export class TargetLeases {
     return waitMs === undefined ? undefined : refuseAfter(waitMs, epoch);
   }
 
+  isReliedOn({ container }: ObjHead, part: ModifiedPart): boolean {
+    return this.grants.isReliedOn(container, part, performance.now());
+  }
+
   private now(): Moment {
     return { epoch: this.hlc.get(), ms: performance.now() };
   }

@@ -39,7 +39,10 @@ export function admit<T>(
   return blockers ? afterRecalls(host, table, caller, accesses, proceed) : proceed();
 }
 
-/** Leases keys at `wanted` or the highest level below that their contention allows. What the caller reads afterwards is current. */
+/**
+ * Leases keys at `wanted` or the highest level below that their contention allows. What the caller reads afterwards is current.
+ * `hasReadLease`: such a key gets no exclusive lease, because a read lease cannot be recalled, and its holder would miss buffered changes.
+ */
 export async function acquire(
   host: AdmissionHost,
   table: LeaseTable,
@@ -48,11 +51,15 @@ export async function acquire(
   keys: readonly LeaseKey[],
   wanted: LeaseLevel,
   insists = false,
+  hasReadLease: (key: LeaseKey) => boolean = () => false,
 ): Promise<LeaseLevel[]> {
   const levels = keys.map((key) => (session ? (Math.min(wanted, table.ceiling(key, insists)) as LeaseLevel) : LeaseLevel.NONE));
   const accesses = keys.map((key, i) => ({ key, keep: levels[i] === LeaseLevel.EXCLUSIVE ? LeaseLevel.NONE : LeaseLevel.SHARED }));
   const granted = await admit(host, table, caller, accesses, () =>
-    keys.map((key, i) => (session ? table.grant(session, key, levels[i] as LeaseLevel) : LeaseLevel.NONE)),
+    keys.map((key, i) => {
+      const level = levels[i] === LeaseLevel.EXCLUSIVE && hasReadLease(key) ? LeaseLevel.SHARED : (levels[i] as LeaseLevel);
+      return session ? table.grant(session, key, level) : LeaseLevel.NONE;
+    }),
   );
   if (granted.some((level) => level !== LeaseLevel.NONE)) await host.writesSettled();
   return granted;

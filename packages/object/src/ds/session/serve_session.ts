@@ -23,6 +23,7 @@ import { readBound } from '../bound.js';
 import { awaitAllowance } from '../quota.js';
 import { answerOf, objectOf, type Admitted, type ObjPart, type ObjTarget } from '../target.js';
 import { acquire, hasEnded } from './admission.js';
+import type { LeaseKey } from './lease_table.js';
 
 type Incoming<T> = RpcRequest<T & { readonly head: ObjHead }>;
 
@@ -56,7 +57,8 @@ export async function serveAcquire(
   const insists = (head.flags & ObjFlag.INSISTS) !== 0;
   // Nothing may be buffered that cannot be stored.
   const level = Math.min(input.level, admitted.handle.standing === 'readOnly' ? LeaseLevel.SHARED : LeaseLevel.EXCLUSIVE) as LeaseLevel;
-  const levels = sessions ? await acquire(sessions, sessions.table, head, session, objects, level, insists) : [];
+  const hasReadLease = (key: LeaseKey): boolean => target.leases.isReliedOn(head, key);
+  const levels = sessions ? await acquire(sessions, sessions.table, head, session, objects, level, insists, hasReadLease) : [];
   const { container, uncleanSince } = admitted.handle;
   // Whether an object of an unclean container may be read is decided per request.
   const states = await Promise.all(
