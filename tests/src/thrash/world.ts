@@ -148,6 +148,14 @@ export class World {
     await this.s3.setLifecycleRule();
   }
 
+  /** Of a server with one engine. Ranks are given in the order of joining. */
+  rankOf(server: number): number {
+    const address = this.cluster.addressOf(server);
+    const device = this.devices.find(({ host }) => host === address);
+    if (!device) throw new Error(`no device is known at ${address}`);
+    return device.rank;
+  }
+
   /** From now on, no fault of the round explains an error. */
   healed(): void {
     this.conditions.healed();

@@ -96,6 +96,10 @@ export class Cluster implements Deployment {
   }
 
   /** As `systemctl restart` after the installation of this release. */
+  addressOf(server: number): string {
+    return this.local.folder.serverAddress(server);
+  }
+
   async upgradeServer(index: number, whileDown: () => Promise<void>): Promise<void> {
     const { local } = this;
     this.upgrading = index;

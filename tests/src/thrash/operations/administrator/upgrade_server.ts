@@ -14,7 +14,7 @@ export const upgradeServer: Operation = {
     if (!cluster.hasPreviousServer) return;
     const server = step.pick(cluster.previousServers);
     world.conditions.begin(SERVER_FAULT);
-    world.failures.add(server);
+    world.failures.add(world.rankOf(server));
     world.log(`server ${server} is upgraded`);
     await cluster.upgradeServer(server, () => (step.oneIn(2) ? step.linger() : Promise.resolve()));
     if (!cluster.hasPreviousServer)

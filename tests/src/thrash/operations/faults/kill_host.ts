@@ -11,7 +11,7 @@ export const killHost: Operation = {
     world.conditions.begin(hasDisks ? AGENT_FAULT : SERVER_FAULT);
     for (let count = step.pick([1, 2]); count > 0; count--) {
       const server = step.random.below(hasServerPerRank ? ranks : 1);
-      if (hasServerPerRank && !hasDisks) world.failures.add(server);
+      if (hasServerPerRank && !hasDisks) world.failures.add(world.rankOf(server));
       else world.failures.addAll();
       world.log(`SIGKILL for host ${server}`);
       await world.servers.deployment.killHost(server);
