@@ -117,6 +117,7 @@ export function fsPromisesModule(files: SimFileSystem): object {
     readdir: request('read', sync.readdirSync),
     readFile: request('read', sync.readFileSync),
     writeFile: request('write', sync.writeFileSync),
+    copyFile: request('write', (from: string, to: string) => sync.writeFileSync(to, sync.readFileSync(from))),
     mkdir: request('write', sync.mkdirSync),
     rename: request('write', sync.renameSync),
     link: request('write', (from: string, to: string) => files.link(from, to)),
