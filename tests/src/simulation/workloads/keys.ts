@@ -49,6 +49,9 @@ export class Keys implements Workload {
       }
       return stampOf(Buffer.concat(blocks));
     };
+    // A download ends with ESTALE if a mount overwrites the file meanwhile, and is then repeated.
+    const fileOf = (owner: string): Promise<number> =>
+      contentOf(owner).catch((error: unknown) => ((error as { code?: string }).code === 'ESTALE' ? fileOf(owner) : Promise.reject(error)));
     const listed = async (owner: string): Promise<number> => {
       const { keys } = await keyspace.list(ROOT_USER, { prefix: `of-${owner}/`, delimiter: '', after: '', limit: 10 });
       return stampOf(keys[0]?.annotation);
@@ -56,7 +59,7 @@ export class Keys implements Workload {
     const ownerOf = async (owner: string): Promise<number> =>
       (await keyspace.open(`of-${owner}/key`, ROOT_USER, { isInfoOnly: true }))?.info.above[1]?.inode.uid ?? 0;
     const reads = [
-      (owner: string) => this.recordFileRead(name, owner, () => contentOf(owner)),
+      (owner: string) => this.recordFileRead(name, owner, () => fileOf(owner)),
       (owner: string) => this.record('read', name, `key ${owner}`, 0, () => contentOf(`of-${owner}/key`)),
       (owner: string) => this.record('read', name, `key ${owner}`, 0, () => listed(owner)),
       (owner: string) => this.record('read', name, `owner ${owner}`, 0, () => ownerOf(owner)),
