@@ -228,7 +228,7 @@ describe('the version history', () => {
       }
       return found;
     };
-    for (const count of [1000, 10_000]) expect(await costs(count)).toEqual({ get: 3, getOld: 9, list: 7, listVersions: 25, resume: 34 });
+    for (const count of [1000, 10_000]) expect(await costs(count)).toEqual({ get: 3, getOld: 9, list: 6, listVersions: 24, resume: 34 });
     expect((await versioned().list()).versions.map(({ id }) => id)).toEqual(ids.toReversed());
     await keyspace.close();
   }, 900_000);
