@@ -95,11 +95,11 @@ export class Cluster implements Deployment {
     return this.previousServers.length > 0;
   }
 
-  /** As `systemctl restart` after the installation of this release. */
   addressOf(server: number): string {
     return this.local.folder.serverAddress(server);
   }
 
+  /** As `systemctl restart` after the installation of this release. */
   async upgradeServer(index: number, whileDown: () => Promise<void>): Promise<void> {
     const { local } = this;
     this.upgrading = index;
