@@ -35,9 +35,12 @@ class PortChooser {
   }
 }
 
-/** Of each engine. Half of the cores are left to the gateway, the mount and the applications of the same host. */
+/**
+ * Of each engine. Half of the cores are left to the gateway, the mount and the applications of the same host. Never fewer than earlier
+ * releases had, because programs choose object classes that need them.
+ */
 export function targetsForCores(cores: number, engines: number): number {
-  return Math.max(1, Math.min(TARGETS_BY_CORES_MAX, Math.floor(cores / 2 / engines)));
+  return Math.max(TARGETS_DEFAULT, Math.min(TARGETS_BY_CORES_MAX, Math.floor(cores / 2 / engines)));
 }
 
 /** Ports and targets of a new system. Ports that the options name are taken as they are; servers and engines count up from them. */

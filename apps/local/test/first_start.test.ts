@@ -6,13 +6,13 @@ import { takeNodeAdvice } from '../src/node_advice.js';
 import { targetsForCores } from '../src/plan.js';
 
 it.each([
-  [1, 1, 1],
-  [2, 1, 1],
+  [1, 1, 2],
+  [2, 1, 2],
   [4, 1, 2],
   [7, 1, 3],
   [128, 1, 4],
-  [8, 2, 2],
-  [8, 9, 1],
+  [12, 2, 3],
+  [8, 9, 2],
 ])('on %i cores, gives each of %i engines %i targets', (cores, engines, targets) => {
   expect(targetsForCores(cores, engines)).toBe(targets);
 });
