@@ -11,6 +11,15 @@ const RESTORE = 'daos container restore tank standby --file';
 
 const archiveOf = ({ dir }: World): string => join(dir, 'disks', 'backup.daosarc');
 
+/** An earlier archive may have given the standby a tight quota of the original. The error advises to raise it. */
+async function restoreAgain(world: World): Promise<void> {
+  await world.run(`${RESTORE} ${archiveOf(world)}`).catch(async (error: unknown) => {
+    if (!String(error).includes('DER_QUOTA_LIMIT')) throw error;
+    await world.run('daos container set-prop tank standby quota:0,total_quota:0');
+    await world.run(`${RESTORE} ${archiveOf(world)}`);
+  });
+}
+
 /** Sends a new snapshot to the standby, which is read through S3 after each round. */
 async function replicate(world: World, step: Step): Promise<void> {
   const next = await takeSnapshot(world, (name) => world.withHome((home) => home.createSnapshot({ name })));
@@ -18,7 +27,7 @@ async function replicate(world: World, step: Step): Promise<void> {
   await world.run(`daos container backup tank home --snap ${next.name}${since} --force --file ${archiveOf(world)}`);
   step.afterwards = async () => {
     if (world.standby === next) return;
-    await world.run(`${RESTORE} ${archiveOf(world)}`).catch(async (error: unknown) => {
+    await restoreAgain(world).catch(async (error: unknown) => {
       // the first attempt may have succeeded
       if (differences(await world.readTree(world.library, { container: 'standby' }), next.files).length > 0) throw error;
     });
