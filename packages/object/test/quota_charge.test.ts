@@ -22,5 +22,5 @@ it.each<[string, KeyFlavour, string, boolean]>([
     dkey: Buffer.alloc(8),
     iods: [{ akey: Buffer.from('a'), type: extents ? IodType.ARRAY : IodType.SINGLE, size: 1, recxs }],
   };
-  expect(new Charge({} as Write, STORED as VosObjects, [update], 1, false).amendsRecords()).toBe(amends);
+  expect(new Charge({ input: { head: { flags: 0 } } } as Write, STORED as VosObjects, [update], 1, false).amendsRecords()).toBe(amends);
 });

@@ -14,5 +14,5 @@ it.each([
 });
 
 it.each(['NOSPACE', 'QUOTA_LIMIT'] as const)('DER_%s says that deleting an object may not be enough', (der) => {
-  expect(toS3Error(new DaosError(der, 'delete data')).message).toContain('versions are deleted');
+  expect(toS3Error(new DaosError(der, 'delete data')).message).toContain('delete them by their IDs');
 });
