@@ -1,5 +1,6 @@
 import type { S3Version } from '../../src/s3_versions.js';
 import { Coverage } from '../../src/thrash/coverage.js';
+import { hasFsspec } from '../../src/open_files/program_user.js';
 import { generatePlan } from '../../src/thrash/generator.js';
 import { SERVER_FAULT, UNREADABLE_MAPPING, Conditions } from '../../src/thrash/model/conditions.js';
 import { Contents } from '../../src/thrash/model/contents.js';
@@ -78,7 +79,8 @@ describe('plans', () => {
     const breaking = rounds.map((steps) => steps.filter((one) => one.variant !== 'refused' && operationNamed(one.operation).breaksDevice));
     expect(Math.max(...breaking.map(({ length }) => length))).toBe(1);
     const reached = new Set(rounds.flat().map(({ operation, variant }) => `${operation} ${variant}`));
-    expect(reached.size).toBe(OPERATIONS.length + 2 * OPERATIONS.filter(({ refused }) => refused).length);
+    // The Python reader needs fsspec.
+    expect(reached.size).toBe(OPERATIONS.length - Number(!hasFsspec()) + 2 * OPERATIONS.filter(({ refused }) => refused).length);
   });
 
   it('cover more pairs if they know the earlier ones', async () => {
