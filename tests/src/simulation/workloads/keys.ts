@@ -44,14 +44,18 @@ export class Keys implements Workload {
       const blocks: Buffer[] = [];
       try {
         for await (const block of opened?.read(0, opened.info.size) ?? []) blocks.push(Buffer.from(block));
+      } catch (error) {
+        // Only a download of a file that has changed meanwhile may end with ESTALE, and is repeated.
+        const now = (error as { code?: string }).code === 'ESTALE' && (await keyspace.open(key, ROOT_USER, { isInfoOnly: true }));
+        if (!now) throw error;
+        await now.close();
+        if (now.info.epoch === opened?.info.epoch) throw error;
+        return await contentOf(key);
       } finally {
         await opened?.close();
       }
       return stampOf(Buffer.concat(blocks));
     };
-    // A download ends with ESTALE if a mount overwrites the file meanwhile, and is then repeated.
-    const fileOf = (owner: string): Promise<number> =>
-      contentOf(owner).catch((error: unknown) => ((error as { code?: string }).code === 'ESTALE' ? fileOf(owner) : Promise.reject(error)));
     const listed = async (owner: string): Promise<number> => {
       const { keys } = await keyspace.list(ROOT_USER, { prefix: `of-${owner}/`, delimiter: '', after: '', limit: 10 });
       return stampOf(keys[0]?.annotation);
@@ -59,7 +63,7 @@ export class Keys implements Workload {
     const ownerOf = async (owner: string): Promise<number> =>
       (await keyspace.open(`of-${owner}/key`, ROOT_USER, { isInfoOnly: true }))?.info.above[1]?.inode.uid ?? 0;
     const reads = [
-      (owner: string) => this.recordFileRead(name, owner, () => fileOf(owner)),
+      (owner: string) => this.recordFileRead(name, owner, () => contentOf(owner)),
       (owner: string) => this.record('read', name, `key ${owner}`, 0, () => contentOf(`of-${owner}/key`)),
       (owner: string) => this.record('read', name, `key ${owner}`, 0, () => listed(owner)),
       (owner: string) => this.record('read', name, `owner ${owner}`, 0, () => ownerOf(owner)),

@@ -8,13 +8,15 @@ import type { Step } from '../step.js';
 import { takeSnapshot } from './snapshot.js';
 
 const RESTORE = 'daos container restore tank standby --file';
+/** The limits that `tightQuota` sets. */
+const TIGHT_QUOTA = /quota is (1048576|4194304|16777216)\b.*DER_QUOTA_LIMIT/;
 
 const archiveOf = ({ dir }: World): string => join(dir, 'disks', 'backup.daosarc');
 
 /** An earlier archive may have given the standby a tight quota of the original. The error advises to raise it. */
 async function restoreAgain(world: World): Promise<void> {
   await world.run(`${RESTORE} ${archiveOf(world)}`).catch(async (error: unknown) => {
-    if (!String(error).includes('DER_QUOTA_LIMIT')) throw error;
+    if (!TIGHT_QUOTA.test(String(error))) throw error;
     await world.run('daos container set-prop tank standby quota:0,total_quota:0');
     await world.run(`${RESTORE} ${archiveOf(world)}`);
   });

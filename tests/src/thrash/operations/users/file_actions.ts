@@ -6,6 +6,8 @@ import type { World } from '../../world.js';
 
 /** Calls on one file through one interface, each recorded in the model. */
 export class FileActions {
+  lastError = '';
+
   constructor(
     private readonly world: World,
     private readonly access: Access,
@@ -40,7 +42,12 @@ export class FileActions {
   }
 
   attempt(what: string, work: () => Promise<unknown>): Promise<boolean> {
-    return this.world.request(`${this.access.name} ${what} ${this.file.path}`, work);
+    return this.world.request(`${this.access.name} ${what} ${this.file.path}`, () =>
+      work().catch((error: unknown) => {
+        this.lastError = String(error);
+        throw error;
+      }),
+    );
   }
 
   saw(files: Tree, startMs: number): void {

@@ -18,8 +18,8 @@ async function act(world: World, step: Step): Promise<void> {
     const succeeded = world.expiry.writing(file);
     const [stamp, startMs] = [world.nextStamp(), world.nowMs()];
     if (await actions.write('replace', undefined, stamp)) succeeded();
-    // The rule may have removed its temporary file before the data was written.
-    else if (world.nowMs() - startMs > DAY_MS) world.strandedStamps.add(stamp);
+    // The rule has removed its temporary file, possibly before the data was written.
+    else if (world.nowMs() - startMs > DAY_MS && /ENOENT.*rename/.test(actions.lastError)) world.strandedStamps.add(stamp);
   } else
     await actions.attempt('upload', async () =>
       s3.uploads.putPart(await s3.uploads.create(file.path), 1, bytesOf(file, world.nextStamp())),
