@@ -122,6 +122,33 @@ describe('the cache of keys', () => {
     expect(await sight(cached)).toEqual(await sight(plain));
   });
 
+  it('asks an engine for all that the manual excludes from it', async () => {
+    for (const key of ['null', 'linked']) await put(plain, key, 'old');
+    await enable();
+    const versionId = await put(plain, 'd/k', 'old');
+    await put(plain, 'large', DATA.subarray(0, 256 * 1024 + 1));
+    await put(plain, 'linked', 'new');
+    await dfs.link('/linked', '/link');
+    const snapshot = await dfs.container.createSnapshot();
+    const past = await Keyspace.mount(await pool.contOpen(Bucket, { mode: 'ro' }), { snapshot, cache: new CacheBudget(MIB) });
+    const reads = {
+      control: () => stateOf(cached.open('d/k', ROOT, { isWhole: true })),
+      missing: () => stateOf(cached.open('d/none', ROOT, { isWhole: true })),
+      byId: () => stateOf(cached.open('d/k', ROOT, { isWhole: true, versionId })),
+      nullVersion: () => stateOf(cached.open('null', ROOT, { isWhole: true })),
+      hardLink: () => stateOf(cached.open('link', ROOT, { isWhole: true })),
+      snapshot: () => stateOf(past.open('d/k', ROOT, { isWhole: true })),
+      large: () => stateOf(cached.open('large', ROOT, { isWhole: true })),
+      prefixes: () => cached.list(ROOT, { ...PAGE, prefix: 'd', delimiter: '/' }),
+    };
+    for (let pass = 0; pass < 4; pass++) for (const one of Object.values(reads)) await one();
+    await warm(reads.control);
+    const free = [];
+    for (const [name, one] of Object.entries(reads)) if ((await requestsOf(one)).length === 0) free.push(name);
+    expect(free).toEqual(['control']);
+    await past.close();
+  });
+
   it('takes no lease for keys that are read once, or that would not fit', async () => {
     const keys = Array.from({ length: 60 }, (_, i) => `k${i}`);
     for (const key of keys) await put(plain, key, DATA.subarray(0, 30_000));
