@@ -9,5 +9,5 @@ for (const group of ['packages', 'apps']) {
     for (const made of ['dist', 'build']) rmSync(join(ROOT, group, name, made), { recursive: true, force: true });
   }
 }
-for (const path of ['dist', 'build', 'release', 'bindings/c/dist', 'tests/dist', '.nx', 'node_modules/.cache'])
+for (const path of ['dist', 'build', 'release', 'packages/proto/src/gen', 'bindings/c/dist', 'tests/dist', '.nx', 'node_modules/.cache'])
   rmSync(join(ROOT, path), { recursive: true, force: true });

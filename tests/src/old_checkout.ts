@@ -1,4 +1,4 @@
-import { spawn } from 'node:child_process';
+import { spawn, spawnSync } from 'node:child_process';
 import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
@@ -17,10 +17,11 @@ const CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), '
  * recipe and Node.js, and then kept; tests must not change it. `isBundled`: the programs of that commit run from bundles.
  */
 export async function oldCheckout(commit: string, { isBundled }: { isBundled: boolean }): Promise<string> {
+  const hasMessages = spawnSync('git', ['-C', WORKSPACE, 'cat-file', '-e', `${commit}:packages/proto/src/gen`]).status === 0;
   // Its own build would spend minutes on checking types.
   const recipe = `git -C "$0" archive ${commit} | tar -x
     npm ci --ignore-scripts --prefer-offline --silent
-    node packages/native/scripts/build.mjs
+    node packages/native/scripts/build.mjs${hasMessages ? '' : '; node packages/proto/scripts/generate.mjs'}
     for project in packages/* apps/server apps/engine apps/agent; do (cd "$project"; node "$0/scripts/build_package.mjs"); done
     ${isBundled ? 'for app in server engine agent; do (cd "apps/$app"; node ../../scripts/build_package.mjs --bundle); done' : ''}`;
   const key = createHash('sha256').update([recipe, process.version, process.arch].join('\n')).digest('hex');
