@@ -46,9 +46,11 @@ function dataTier(file: BdevFile | null, path: string): DataTier {
     class: storageClass,
     direct_io: isDirect,
     other_devices: others,
+    link_directory: linkDirectory,
   } = callsOf(file?.daos_data).find(({ method }) => method === 'data_tier')?.params ?? {};
   const otherPaths = Array.isArray(others) ? others.map(String) : [];
-  return { storageClass: storageClass === 'kdev' ? 'kdev' : 'file', paths, otherPaths, isDirect: isDirect === true };
+  const links = typeof linkDirectory === 'string' ? { linkDirectory } : {};
+  return { storageClass: storageClass === 'kdev' ? 'kdev' : 'file', paths, otherPaths, isDirect: isDirect === true, ...links };
 }
 
 function autoFaultyOf(file: BdevFile | null, path: string): AutoFaulty | undefined {

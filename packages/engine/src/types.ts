@@ -64,6 +64,8 @@ export interface DataTier {
   readonly paths: readonly string[];
   /** The block devices of the host's other engines. After a reboot, one of them may be this engine's. */
   readonly otherPaths?: readonly string[];
+  /** Has a link for each listed block device, also for those that are added while the engine runs. */
+  readonly linkDirectory?: string;
   /** Files bypass the page cache, as block devices always do. */
   readonly isDirect?: boolean;
 }

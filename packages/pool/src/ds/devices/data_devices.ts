@@ -102,6 +102,7 @@ export class DataDevices {
 
   /** Looks again at every path that has no device in service. */
   async rescan(): Promise<void> {
+    await this.addLinkedSlots();
     const scanned = new Map<DeviceSlot, DataDevice | undefined>();
     for (const [slot, device] of this.found) {
       if (device && this.targetsOf(device.uuid).length > 0 && !this.isFaulty(device.uuid)) continue;
@@ -165,6 +166,16 @@ export class DataDevices {
   /** Deletes the blob maps of a device that has been replaced, if it has any. */
   async forget(device: Uuid): Promise<void> {
     await rm(BlobStore.of(this.engine.storageDir, device).directory, { recursive: true, force: true });
+  }
+
+  private async addLinkedSlots(): Promise<void> {
+    const directory = this.engine.dataTier?.linkDirectory;
+    if (directory === undefined) return;
+    const known = new Set([...this.found.keys()].map(({ path }) => path));
+    for (const name of await readdir(directory).catch(() => [])) {
+      const path = join(directory, name);
+      if (!known.has(path)) this.found.set(blockSlot(path, this.engine, { isListed: true }), undefined);
+    }
   }
 
   private slots(): DeviceSlot[] {
