@@ -50,7 +50,7 @@ export function runCommand(app: string, bin: string, args: readonly string[], op
  * Prefix that runs a program as another user who may still read the tree: a clone in a private folder is closed to
  * everybody else, and the program has to be loaded from it.
  */
-function asUser(uid: number): string[] {
+export function asUser(uid: number): string[] {
   const caps = '+dac_read_search';
   return ['setpriv', '--reuid', String(uid), '--regid', String(uid), '--clear-groups', '--inh-caps', caps, '--ambient-caps', caps];
 }

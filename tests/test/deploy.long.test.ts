@@ -64,7 +64,7 @@ const ELSEWHERE: readonly (readonly [RegExp, string])[] = [[/^tar -C \//, 'anoth
     ]);
     expect(await ok('storage1', 'getent passwd daos_server')).toMatch(/\/var\/lib\/daos_server/);
     expect(await ok(CLIENT, 'getent passwd daos_agent')).toMatch(/^daos_agent:/);
-    await ok('storage1', 'systemd-analyze verify /usr/lib/systemd/system/daos_server.service');
+    await ok('storage1', 'systemd-analyze verify /usr/lib/systemd/system/daos_server*.service');
     await ok(CLIENT, 'systemd-analyze verify /usr/lib/systemd/system/daos_agent.service');
     expect(await ok(CLIENT, 'zcat /usr/share/man/man8/dmg.8.gz')).toMatch(/^\.SH NAME\ndmg/m);
     expect(await ok(CLIENT, "bash -c '. /usr/share/bash-completion/completions/daos && complete -p daos'")).toMatch(/daos/);

@@ -47,6 +47,7 @@ describe('a release, installed in a fresh root folder', () => {
       'daos_metrics',
       'daos_s3',
       'daos_server',
+      'daos_server_helper',
       'ddb',
       'dfuse',
       'dmg',

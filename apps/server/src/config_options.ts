@@ -1,5 +1,7 @@
 import { UsageError, type CliOption, type CliVerb } from '@daos/control/cli';
 
+export const SERVER_CONFIG_PATH = '/etc/daos/daos_server.yml';
+
 export const CONFIG: CliOption = { flags: '-o, --config <path>', description: 'configuration file' };
 
 /**

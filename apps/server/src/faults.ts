@@ -259,11 +259,3 @@ export const faultSocketInUse = (path: string) =>
     description: `dRPC socket ${path} is already in use`,
     resolution: 'stop the process that uses it, or configure another socket_dir',
   });
-
-export const faultNoHardware = (storageClass: string) =>
-  new Fault({
-    domain: 'storage',
-    code: 100,
-    description: `storage class "${storageClass}" requires hardware or privileges that this server does not support`,
-    resolution: 'use class "file" for both tiers (or "kdev" for tier 1, and "ram" for tier 0 when running as root)',
-  });

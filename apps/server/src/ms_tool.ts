@@ -1,11 +1,11 @@
 import { existsSync, mkdirSync } from 'node:fs';
 import { join } from 'node:path';
-import { createInterface } from 'node:readline/promises';
 
 import { NotReplicaError, formatEntity } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { loadServerConfig } from './config/server_config.js';
+import { askConsent } from './consent.js';
 import {
   backUpReplica,
   createCheckedReplica,
@@ -122,18 +122,6 @@ async function keepServerOut(socketDir: string): Promise<ServerLock | undefined>
     return undefined;
   }
   return ServerLock.take(socketDir);
-}
-
-async function askConsent(context: VerbContext, consequence: string): Promise<void> {
-  if (context.options['force'] === true) return;
-  if (context.json || !process.stdin.isTTY) throw new Error(`${consequence} Use --force to proceed without confirmation.`);
-  const terminal = createInterface({ input: process.stdin, output: process.stdout });
-  try {
-    const answer = await terminal.question(`${consequence}\nContinue? (yes/no): `, { signal: context.signal });
-    if (!/^y(es)?$/i.test(answer.trim())) throw new Error('not confirmed, nothing was changed');
-  } finally {
-    terminal.close();
-  }
 }
 
 function formatReport(report: ReplicaReport, address: string, others: readonly string[]): string {

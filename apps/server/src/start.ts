@@ -6,9 +6,10 @@ import type { VerbContext, VerbResult } from '@daos/control/cli';
 import { errorMessage, steadyOutput } from '@daos/gurt';
 
 import { loadServerConfig, type ConfigOverrides, type ServerConfig } from './config/server_config.js';
+import { SERVER_CONFIG_PATH } from './config_options.js';
 import { serve } from './serve.js';
 
-const CONFIG_PATHS = ['/etc/daos/daos_server.yml'];
+const CONFIG_PATHS = [SERVER_CONFIG_PATH];
 
 /** `daos_server start`: runs until SIGINT or SIGTERM, then stops everything in order. */
 export async function runStart(context: VerbContext): Promise<VerbResult> {

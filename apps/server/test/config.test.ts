@@ -202,26 +202,10 @@ describe('server configuration', () => {
     expect(codeOf(text)).toBe(code);
   });
 
-  it('names all that is not supported at once, with storage that works instead', () => {
-    const tiers = `
-      - {class: ram, scm_mount: /mnt/daos}
-      - {class: nvme, bdev_list: ["0000:81:00.0"], bdev_number: 1, bdev_roles: [wal, meta]}
-      - {class: nvme, bdev_list: ["0000:82:00.0"], bdev_roles: [data]}`;
-    const text = file({ control_metadata: '{path: /var/daos/config}', provider: 'ucx+dc_x' }, engine({}, tiers));
-    const fault = faultOf(text);
-    expect(fault.description).toBe(
-      'the configuration uses settings that this release does not support: control_metadata; provider ucx+dc_x; engine 0: class nvme, bdev_roles',
-    );
-    const storage = /engine 0: storage: (\[.*\])$/.exec(fault.resolution)?.[1] ?? '';
-    expect(load(file({}, engine({}, ` ${storage}`))).engines[0]).toMatchObject({
-      scm: { storageClass: 'file' },
-      data: { storageClass: 'file' },
-    });
-    // the same for hardware alone
-    expect(faultOf(file({}, engine({}, '\n      - {class: dcpm, scm_mount: /x, scm_list: [/dev/pmem0]}'))).description).toMatch(
-      /: engine 0: class dcpm$/,
-    );
-    expect(faultOf(file({ fault_cb: '/b' })).description).toMatch(/: fault_cb \(a script\)$/);
+  it('names all that is not supported at once, with what works instead', () => {
+    const { description, resolution } = faultOf(file({ fault_cb: '/b', provider: 'ucx+dc_x' }));
+    expect(description).toMatch(/does not support: fault_cb \(a script\); provider ucx\+dc_x$/);
+    expect(resolution).toMatch(/^remove fault_cb.*; set provider: ofi\+tcp$/);
   });
 
   it('refuses a file without provider and a file that does not exist', () => {

@@ -6,6 +6,7 @@ import { Sysfs, formatTopology, readTopology } from '@daos/control';
 import { runCli, type VerbContext } from '@daos/control/cli';
 
 import { loadServerConfig } from '../src/config/server_config.js';
+import { devicePathOf } from '../src/host/nvme.js';
 import { runNvmeScan, runScmScan } from '../src/host/scans.js';
 import { PROGRAM } from '../src/program.js';
 
@@ -69,6 +70,8 @@ describe('a host with two NUMA nodes, an SSD and persistent memory', () => {
     [`${nic}/numa_node`]: '-1',
     [`${nic}/net/eth0/type`]: '1',
     [`${ssd}/numa_node`]: '1',
+    [`${ssd}/class`]: '0x010802',
+    [`${ssd}/uevent`]: 'DRIVER=nvme',
     [`${ssd}/nvme/nvme0/numa_node`]: '1',
     [`${ssd}/nvme/nvme0/model`]: 'Fast SSD   ',
     [`${ssd}/nvme/nvme0/firmware_rev`]: '1.0',
@@ -113,6 +116,25 @@ NUMA Node 1
 Virtual Devices
   lo (network interface)
 `);
+  });
+
+  it('names an SSD that vfio-pci has, with the command that returns it, and finds a namespace behind multipath', () => {
+    const other = join(dir, 'other');
+    const tree = {
+      '0000:82:00.0/class': '0x010802',
+      '0000:82:00.0/uevent': 'DRIVER=vfio-pci\nPCI_CLASS=10802',
+      '0000:83:00.0/class': '0x010802',
+      '0000:83:00.0/nvme/nvme4/nvme2c4n1/nsid': '7',
+      '0000:83:00.0/nvme/nvme4/nvme2c4n2/nsid': '3',
+    };
+    for (const [path, text] of Object.entries(tree)) {
+      mkdirSync(dirname(join(other, 'bus/pci/devices', path)), { recursive: true });
+      writeFileSync(join(other, 'bus/pci/devices', path), text);
+    }
+    const sys = new Sysfs(other);
+    expect(() => devicePathOf('0000:82:00.0', sys)).toThrow(/is bound to vfio-pci: .*"sudo daos_server nvme reset 0000:82:00.0"/);
+    expect(devicePathOf('0000:83:00.0', sys)).toBe('/dev/nvme2n2');
+    expect(() => devicePathOf('0000:84:00.0', sys)).toThrow('there is no NVMe SSD at 0000:84:00.0');
   });
 
   it('lists them in scans, and says so when there are none', () => {

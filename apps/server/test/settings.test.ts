@@ -56,8 +56,10 @@ const TESTS: SettingsAudit['tests'] = {
   telemetry_port: 'apps/server: the metrics of all its engines',
   client_env_vars: CLIENTS,
   core_dump_filter: 'apps/server: starts engines with core_dump_filter',
-  'control_metadata.path': REFUSED,
-  'control_metadata.device': 'apps/server: refuses fault_cb',
+  'control_metadata.path': 'apps/server: has its metadata below control_metadata',
+  'control_metadata.device': 'apps/server: has its metadata below control_metadata',
+  helper_log_file: 'tests: formats and mounts for a server without privileges',
+  bdev_exclude: 'apps/server: refuses %s with fault %i',
   mirror_services: ['apps/server: has two replicas only with mirror_services', 'packages/pool: are on both ranks of a mirror'],
   single_file_system: 'tests: with single_file_system grows beyond',
   disable_engine_auto_restart: 'apps/server: with disable_engine_auto_restart',
@@ -84,13 +86,14 @@ const TESTS: SettingsAudit['tests'] = {
     'apps/server: when the device of its data tier is faulty',
     'packages/pool: counts the I/O errors of all targets',
   ],
-  'engines[].storage[].class': [...CAPACITY, REFUSED],
+  'engines[].storage[].class': [...CAPACITY, 'apps/server: is a DAX file system on scm_list'],
+  'engines[].storage[].scm_list': 'apps/server: is a DAX file system on scm_list',
   'engines[].storage[].scm_mount': ENGINE_COMMAND,
   'engines[].storage[].scm_size': CAPACITY,
   'engines[].storage[].bdev_list': CAPACITY,
   'engines[].storage[].bdev_size': CAPACITY,
   'engines[].storage[].bdev_direct_io': 'tests: spreads the targets, and uses direct I/O',
-  'engines[].storage[].bdev_roles': REFUSED,
+  'engines[].storage[].bdev_roles': 'apps/server: has its metadata on the first SSD whose bdev_roles lack data',
 };
 
 /** Loads a configuration with one engine; `top` and `engine` add keys or replace the usual ones. */
@@ -194,9 +197,8 @@ describe('daos_server', () => {
     expect((await load({ mgmt_svc_replicas: ['node1'], control_iface: 'lo' })).listenHost).toBe('127.0.0.1');
   });
 
-  it('refuses fault_cb and a control_metadata device', async () => {
+  it('refuses fault_cb', async () => {
     await expect(load({ fault_cb: './where.sh' })).rejects.toThrow(/not support.*fault_cb/);
-    await expect(load({ control_metadata: { path: '/x', device: '/dev/x' } })).rejects.toThrow(/not support.*control_metadata/);
   });
 
   it('has two replicas only with mirror_services', async () => {

@@ -62,7 +62,7 @@ it("refusals to rebind or add an SSD fail the call, because DAOS's dmg ignores t
     await nvmeRebind(system.client, address),
     await nvmeAddDevice(system.client, address, { engine: 0, tier: undefined }),
   ]) {
-    expect([answers, errors.entries()[0]?.text]).toEqual([[], expect.stringContaining('does not manage SSDs')]);
+    expect([answers, errors.entries()[0]?.text]).toEqual([[], expect.stringMatching(/0000:81:00.0.*: add it to .* bdev_list/)]);
   }
 });
 

@@ -15,8 +15,10 @@ export const PACKAGES = [
     unit: 'daos_server',
     user: 'daos_server',
     needsLmdb: true,
+    recommends: ['e2fsprogs', 'ndctl', 'nvme-cli'],
     programs: [
       program('daos_server', 'server', 8),
+      tool('daos_server_helper', 'server', 8),
       program('daos_engine', 'engine', 8),
       tool('daos_metrics', 'metrics', 8),
       tool('ddb', 'ddb', 8),

@@ -26,7 +26,10 @@ export async function shippedCommands(): Promise<string[]> {
 }
 
 async function commandsOf({ name, app }: Program): Promise<string[]> {
-  if (APPS_WITH_TREE.includes(app)) return leaves(((await load(`apps/${app}/dist/src/program.js`)) as { PROGRAM: CliProgram }).PROGRAM);
+  const tree = APPS_WITH_TREE.includes(app)
+    ? ((await load(`apps/${app}/dist/src/program.js`)) as { PROGRAM: CliProgram }).PROGRAM
+    : undefined;
+  if (tree?.name === name) return leaves(tree);
   const { code, stdout, stderr } = await runCommand(app, name, [name === 'ddb' ? 'help' : '--help']);
   assert(code === 0, `${name} prints no help: ${stderr}`);
   if (name === 'ddb') return stdout.match(/^\w+/gm) ?? [];

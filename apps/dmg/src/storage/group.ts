@@ -65,7 +65,7 @@ export const STORAGE_GROUP: CliGroup = {
     },
     {
       name: 'nvme-add-device',
-      description: 'add a hot-plugged SSD to an engine',
+      description: 'give a running engine an SSD that has been added to its bdev_list',
       options: [
         HOST_LIST,
         PCI_ADDRESS,
@@ -87,7 +87,7 @@ export const STORAGE_GROUP: CliGroup = {
     },
     {
       name: 'nvme-rebind',
-      description: 'bind a hot-plugged SSD to the driver that engines use',
+      description: "bind a listed SSD to the kernel's driver, and give it to its engine",
       options: [HOST_LIST, PCI_ADDRESS],
       run: async (context) => (await import('./nvme.js')).runRebind(context),
     },

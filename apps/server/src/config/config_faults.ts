@@ -175,7 +175,11 @@ export const faultMixedDevices = () =>
   storageFault(309, 'real and emulated block devices are mixed in one engine', 'use tiers of one class and restart daos_server');
 
 export const faultMultiTierNoRoles = () =>
-  storageFault(315, 'more than one block device tier without roles', 'use one block device tier and restart daos_server');
+  storageFault(
+    315,
+    'more than one block device tier without roles',
+    'use one block device tier, or set bdev_roles, and restart daos_server',
+  );
 
 export const faultRamdiskTooSmall = (gib: number) =>
   storageFault(
@@ -183,3 +187,32 @@ export const faultRamdiskTooSmall = (gib: number) =>
     `configured ram-disk size ${gib} GiB is lower than the minimum (4.0 GiB) required for SCM`,
     "remove the 'scm_size' parameter so it can be automatically set or manually set to a value above 4.0 GiB in the config file",
   );
+
+export const faultBadPciAddress = (text: string) =>
+  storageFault(303, `${JSON.stringify(text)} is not a PCI address`, 'write it like "0000:81:00.0", as "daos_server nvme scan" lists it');
+
+export const faultRolesNeedRam = (scmClass: string) =>
+  storageFault(312, `bdev_roles is set, but tier 0 has class ${scmClass}`, 'remove bdev_roles, or use class ram for tier 0');
+
+export const faultRoleCount = (role: string, count: number) =>
+  storageFault(313, `${count} block device tiers have the role ${role}`, 'give each of wal, meta and data to exactly one tier');
+
+export const faultRolesMissing = () =>
+  storageFault(314, 'only some block device tiers have bdev_roles', 'set it in all of them, or in none');
+
+export const faultRoleTierCount = () => storageFault(316, 'more than three block device tiers have roles', 'use one tier per role at most');
+
+export const faultMetadataPathNoRoles = () =>
+  storageFault(317, 'control_metadata has a path, but an engine has no bdev_roles', 'set bdev_roles, or remove control_metadata');
+
+export const faultRolesNoMetadataPath = () =>
+  storageFault(318, 'bdev_roles is set, but control_metadata has no path', 'set that path to a directory on a local disk');
+
+export const faultWalDataNoMeta = () =>
+  storageFault(319, 'a tier has the roles wal and data without meta', 'add meta to that tier, or move wal to the tier that has meta');
+
+export const faultDuplicateScmDevice = (index: number, seen: number) =>
+  configFault(712, `the metadata device of I/O Engine ${index} is also that of engine ${seen}`, `give each engine its own ${RESTART}`);
+
+export const faultExcludedDevice = (address: string) =>
+  configFault(736, `${address} is both in bdev_exclude and in a bdev_list`, `remove it from one of them ${RESTART}`);

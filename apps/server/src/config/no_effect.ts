@@ -1,8 +1,7 @@
 import type { NoEffectKeys } from '@daos/control';
 
 const HUGE_PAGES = { reason: 'engines do not use huge pages' };
-const SPDK = { reason: 'engines store data in files and do not use SPDK' };
-const HELPER = { reason: 'there is no privileged helper process' };
+const SPDK = { reason: 'engines use the drivers of the kernel instead of SPDK' };
 
 /** Variables that the client library takes from the system; it reads all others from its own environment only. */
 const CLIENT_VARIABLE = /^(CRT_TIMEOUT|CRT_CREDIT_EP_CTX|D_QUOTA_(RPCS|BULKS)|D_TLS_\w+|D_CLIENT_METRICS_\w+|DAOS_JOBID(_ENV)?)=/;
@@ -26,8 +25,7 @@ export const SERVER_NO_EFFECT: NoEffectKeys = {
       "set this variable in the clients' environment",
     when: (pair) => !CLIENT_VARIABLE.test(String(pair)),
   },
-  helper_log_file: HELPER,
-  firmware_helper_log_file: HELPER,
+  firmware_helper_log_file: { reason: 'there is no helper for firmware' },
   'control_metadata.allow_spdk_conf_override': SPDK,
   system_ram_reserved: { reason: 'a RAM disk is sized by scm_size, or is half of the memory if that is not set' },
   nr_hugepages: HUGE_PAGES,
@@ -40,7 +38,6 @@ export const SERVER_NO_EFFECT: NoEffectKeys = {
   disable_vmd: SPDK,
   disable_hotplug: SPDK,
   enable_hotplug: SPDK,
-  bdev_exclude: SPDK,
   'engines[].acceleration': SPDK,
   'engines[].spdk_rpc_server': SPDK,
   'engines[].spdk_iobuf': SPDK,
@@ -48,7 +45,6 @@ export const SERVER_NO_EFFECT: NoEffectKeys = {
     reason: 'it applies to the data tier, and this engine has none',
     when: (_, engine) => (engine['storage'] as readonly unknown[]).length < 2,
   },
-  'engines[].storage[].scm_list': { reason: 'engines do not use persistent memory devices' },
   'engines[].storage[].scm_hugepages_disabled': HUGE_PAGES,
   'engines[].storage[].bdev_number': { reason: 'a tier uses exactly the devices in its bdev_list' },
   'engines[].storage[].bdev_busid_range': SPDK,

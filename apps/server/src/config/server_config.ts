@@ -23,10 +23,10 @@ import {
   faultReserveZero,
 } from './config_faults.js';
 import { checkEnginesTogether } from './cross_engine.js';
-import { completeEngine, type EngineConfig } from './engine_config.js';
+import { completeEngine, withOtherDevices, type EngineConfig } from './engine_config.js';
 import { FaultDomain } from './fault_domain.js';
 import { SERVER_NO_EFFECT } from './no_effect.js';
-import { isForMetadataOnSsd, refuseUnsupported } from './unsupported.js';
+import { refuseUnsupported } from './unsupported.js';
 import { serverSchema, type ControlLogMask, type ServerFile, type TransportSection } from './schema.js';
 
 const RESTART_DELAY_SECONDS_DEFAULT = 300;
@@ -73,7 +73,7 @@ export interface ServerConfig {
   /** Port of the metrics' HTTP endpoint; 0: there is none. */
   readonly telemetryPort: number;
   readonly logFile: string;
-  /** Of DAOS's privileged helper, where one has run. */
+  /** Of `daos_server_helper`. */
   readonly helperLogFile: string;
   /** Sends collected logs away; empty: rsync does. */
   readonly fileTransferExec: string;
@@ -131,8 +131,6 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
   if (file.port <= 0 || file.port > PORT_MAX) throw faultBadControlPort();
   const replicas = completeReplicas(hosts, file.port);
   if (file.control_metadata?.device && !file.control_metadata.path) throw faultMetadataNoPath();
-  // Before the checks of single tiers: their advice would lead on to the next thing that is not supported.
-  if (isForMetadataOnSsd(file)) refuseUnsupported(file);
   if (file.system_ram_reserved !== undefined && file.system_ram_reserved <= 0) throw faultReserveZero();
   if (file.enable_hotplug !== undefined && file.disable_hotplug !== undefined) throw faultHotplugBoth();
   if (file.engines.length === 0) throw faultInsufficient('no engines configured');
@@ -178,9 +176,12 @@ export function completeConfig(path: string, file: ServerFile): ServerConfig {
     isSingleFileSystem: file.single_file_system,
     autoRestart: !file.disable_engine_auto_restart,
     autoRestartMinDelayMs: (file.engine_auto_restart_min_delay || RESTART_DELAY_SECONDS_DEFAULT) * 1000,
-    engines: engines.map((engine) => ({ ...engine, affinity: cores.assign(engine) })),
+    engines: engines.map((engine) => ({ ...withOtherDevices(engine, engines), affinity: cores.assign(engine) })),
     notices,
-    noEffectNotices: configNotices(path, file, SERVER_NO_EFFECT),
+    noEffectNotices: [
+      ...configNotices(path, file, SERVER_NO_EFFECT),
+      ...engines.flatMap((engine) => engine.notices.map((notice) => `${path}: ${notice}`)),
+    ],
   };
 }
 

@@ -21,7 +21,6 @@ import {
   type SmdQueryResp,
   type SmdQueryResp_RankResp,
 } from '@daos/proto/ctl/smd';
-import type { NvmeAddDeviceReq } from '@daos/proto/ctl/storage';
 
 import type { ServerContext } from '../context.js';
 import { RasId, RasSeverity, RasType, rasEvent } from '../events/ras_event.js';
@@ -72,20 +71,6 @@ async function withHealth(client: EngineClient, device: SmdDevice): Promise<SmdD
   if (!device.ctrlr || device.ctrlr.devState === NvmeDevState.NEW) return device;
   const healthStats = await client.call(MgmtMethod.BIO_HEALTH_QUERY, BioHealthReq, { devUuid: device.uuid }, BioHealthResp);
   return { ...device, ctrlr: { ...device.ctrlr, healthStats } };
-}
-
-/** Fails the call itself: DAOS's dmg ignores the `state` of the response and would report success. */
-export function nvmeRebind(): never {
-  throw noSsds('nvme rebind');
-}
-
-export function nvmeAddDevice({ harness }: ServerContext, { engineIndex }: NvmeAddDeviceReq): never {
-  if (!harness.instances[engineIndex]) throw new Error(`engine with index ${engineIndex} not found`);
-  throw noSsds(`add device to engine ${engineIndex}`);
-}
-
-function noSsds(doing: string): Error {
-  return new Error(`${doing}: this server stores data in directories or block devices, and does not manage SSDs`);
 }
 
 interface FoundDevice extends RunningEngine {

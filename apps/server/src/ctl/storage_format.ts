@@ -8,6 +8,7 @@ import type { ServerContext } from '../context.js';
 import { faultStorageAlreadyFormatted } from '../faults.js';
 import type { EngineInstance } from '../harness/instance.js';
 import { STOP_TIMEOUT_MS } from '../harness/harness.js';
+import { pciAddressOfLink } from '../harness/ssd.js';
 
 const READY_FOR_FORMAT_TIMEOUT_MS = 30_000;
 /** Address of a result that belongs to no device. */
@@ -25,6 +26,8 @@ export function storageFormat(context: ServerContext, request: StorageFormatReq)
 
 async function formatAll(context: ServerContext, request: StorageFormatReq): Promise<StorageFormatResp> {
   context.harness.requireStarted();
+  // Storage that could not be mounted at the start is not new. Its check reports a failure.
+  await Promise.allSettled(context.harness.instances.flatMap(({ storage }) => [storage.mountMetadata(), storage.findDevices()]));
   // A replacement does not concern the host's intact engines.
   const instances = context.harness.instances.filter(({ storage }) => !request.replace || storage.formatNeed() !== 'none');
   if (request.replace && request.reformat) throw new Error('replace and reformat are mutually exclusive');
@@ -112,7 +115,7 @@ async function formatDevices(instance: EngineInstance): Promise<NvmeControllerRe
     () => SUCCESS,
     (error: unknown) => failureOf(ResponseStatus.CTL_ERR_NVME, error),
   );
-  return storage.dataPaths.map((pciAddr) => ({ pciAddr, state, roleBits: 0 }));
+  return storage.dataPaths.map((path) => ({ pciAddr: pciAddressOfLink(path) ?? path, state, roleBits: 0 }));
 }
 
 const SUCCESS: ResponseState = { status: ResponseStatus.CTL_SUCCESS, error: '', info: '' };

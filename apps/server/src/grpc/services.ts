@@ -6,7 +6,7 @@ import type { NetworkScanReq } from '@daos/proto/ctl/network';
 import type { RanksReq } from '@daos/proto/ctl/ranks';
 import type { SetLogMasksReq } from '@daos/proto/ctl/server';
 import type { SmdManageReq, SmdQueryReq } from '@daos/proto/ctl/smd';
-import type { NvmeAddDeviceReq, StorageFormatReq, StorageScanReq } from '@daos/proto/ctl/storage';
+import type { NvmeAddDeviceReq, NvmeRebindReq, StorageFormatReq, StorageScanReq } from '@daos/proto/ctl/storage';
 import type { CollectLogReq } from '@daos/proto/ctl/support';
 import { ACLResp, DeleteACLReq, GetACLReq, ModifyACLReq } from '@daos/proto/mgmt/acl';
 import {
@@ -57,7 +57,8 @@ import { cartCtl } from '../ctl/cart_ctl.js';
 import { collectLog } from '../ctl/collect_log.js';
 import { hostActivity } from '../ctl/host_activity.js';
 import { networkScan } from '../ctl/network_scan.js';
-import { nvmeAddDevice, nvmeRebind, smdManage, smdQuery } from '../ctl/smd.js';
+import { findDevices, nvmeAddDevice, nvmeRebind } from '../ctl/hotplug.js';
+import { smdManage, smdQuery } from '../ctl/smd.js';
 import { storageFormat } from '../ctl/storage_format.js';
 import { storageScan } from '../ctl/storage_scan.js';
 import { attachInfo } from '../mgmt/attach_info.js';
@@ -100,11 +101,11 @@ export function ctlHandlers(context: ServerContext, ranks: LocalRankHandler): Ha
     storageScan: async (request: StorageScanReq) => storageScan(context, request),
     storageFormat: async (request: StorageFormatReq) => storageFormat(context, request),
     collectLog: async (request: CollectLogReq) => collectLog(context, request),
-    storageNvmeRebind: async () => nvmeRebind(),
+    storageNvmeRebind: async (request: NvmeRebindReq) => nvmeRebind(context, request),
     storageNvmeAddDevice: async (request: NvmeAddDeviceReq) => nvmeAddDevice(context, request),
     networkScan: async (request: NetworkScanReq) => networkScan(request),
-    smdQuery: async (request: SmdQueryReq) => smdQuery(context, request),
-    smdManage: async (request: SmdManageReq) => smdManage(context, request),
+    smdQuery: async (request: SmdQueryReq) => findDevices(context).then(() => smdQuery(context, request)),
+    smdManage: async (request: SmdManageReq) => findDevices(context).then(() => smdManage(context, request)),
     setEngineLogMasks: async (request: SetLogMasksReq) => setEngineLogMasks(context, request),
     cartCtl: async (request: CartCtlReq) => cartCtl(context, request),
     hostActivity: async (request: HostActivityReq) => hostActivity(context, request),

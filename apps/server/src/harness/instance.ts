@@ -95,6 +95,8 @@ export class EngineInstance {
   private verifiesPages = false;
   private stopping = new AbortController();
   private readonly stateWaiters = new Set<() => void>();
+  /** False when the last start could not mount its metadata tier. */
+  hasSeenStorage = true;
   /** Text of the last failure; empty while all is well. */
   lastError = '';
 
@@ -286,6 +288,10 @@ export class EngineInstance {
   private async prepareStorage(signal: AbortSignal): Promise<void> {
     const { log, hooks } = this.options;
     log.info(`Checking DAOS I/O Engine instance ${this.index} storage ...`);
+    this.hasSeenStorage = false;
+    await abortable(this.storage.mountMetadata(), signal);
+    this.hasSeenStorage = true;
+    for (const failure of (await abortable(this.storage.findDevices(), signal)).values()) log.error(errorMessage(failure));
     await this.storage.expectMounts();
     await abortable(clearStaleEngine(this.storage.mount, log), signal);
     if (this.hasOtherStorage()) await hooks.storageChanged?.(this);

@@ -1,22 +1,25 @@
-import { execFile } from 'node:child_process';
-import { existsSync, readFileSync, readdirSync, realpathSync, statSync } from 'node:fs';
+import { existsSync, readdirSync, statSync } from 'node:fs';
 import { join } from 'node:path';
-import { promisify } from 'node:util';
 
 import { isUuid } from '@daos/common';
 import { Fault, formatBinaryBytes } from '@daos/control';
 import { fileSystemSpace } from '@daos/gurt';
 import { replaceReserved } from '@daos/native/internal';
 
-import type { DataTier, EngineConfig } from '../config/engine_config.js';
-import { faultNoHardware, faultStorageAlreadyFormatted } from '../faults.js';
+import type { EngineConfig } from '../config/engine_config.js';
+import { blockDevicesOf, type DataTier } from '../config/tiers.js';
+import { faultStorageAlreadyFormatted } from '../faults.js';
+import { controllerOf } from '../host/nvme.js';
+import { privileged } from '../privileged/client.js';
+import { DeviceAccess } from '../privileged/device_access.js';
+import { isMounted, mountAt } from '../privileged/volumes.js';
 import { expectArrival } from './mounts/arrival.js';
 import { ReplacedData } from './mounts/replaced_data.js';
+import type { Ssd } from './ssd.js';
 import { SUPERBLOCK_NAME, hasSuperblock, readSuperblock, setSuperblockAside } from './superblock.js';
 import { TierDevice } from './tier_device.js';
 import { DATA_TIER, METADATA_TIER, TierDirectory, freeBytesAt, notFormattable } from './tier_directory.js';
 
-const run = promisify(execFile);
 /** Space that stays for the superblock, the system database and logs of pool services. */
 const METADATA_RESERVE_BYTES_MAX = 64n * 1024n * 1024n;
 const METADATA_RESERVE_SHARE = 50n;
@@ -38,7 +41,9 @@ export class EngineStorage {
   private readonly metadata: TierDirectory;
   /** The data tier has either directories or block devices. */
   private readonly directories: readonly TierDirectory[];
-  readonly blockDevices: readonly TierDevice[];
+  blockDevices: readonly TierDevice[];
+  private readonly privileged = privileged(() => [this.config]);
+  private readonly access = new DeviceAccess(this.privileged);
   readonly replacedData: readonly ReplacedData[];
   /** Whether the disk of a tier was mounted since `expectMounts`. */
   hasMetadataArrived = () => Promise.resolve(false);
@@ -46,16 +51,14 @@ export class EngineStorage {
 
   /** `freeBytes`: what the file system of a path could still store. */
   constructor(
-    private readonly config: EngineConfig,
+    private config: EngineConfig,
     private readonly freeBytes = freeBytesAt,
-    systemName = 'daos_server',
+    private readonly systemName = 'daos_server',
   ) {
-    if (config.scm.storageClass === 'dcpm') throw faultNoHardware('dcpm');
-    if (config.data?.storageClass === 'nvme') throw faultNoHardware('nvme');
     const { mount, dataPaths, dataFolders } = this;
     this.metadata = new TierDirectory(mount, METADATA_TIER, dataFolders);
     this.directories = dataFolders.map((path) => new TierDirectory(path, DATA_TIER, [mount]));
-    this.blockDevices = dataFolders.length > 0 ? [] : dataPaths.map((path) => new TierDevice(path, { systemName, storageDir: mount }));
+    this.blockDevices = dataFolders.length > 0 ? [] : dataPaths.map((path) => this.tierDevice(path));
     this.replacedData = this.directories.map((directory) => new ReplacedData(directory));
   }
 
@@ -80,8 +83,55 @@ export class EngineStorage {
 
   formatNeed(): FormatNeed {
     if (!this.metadata.exists) return 'SCM';
-    if (this.config.scm.storageClass === 'ram' && !isMountPoint(this.mount)) return 'SCM';
+    if (this.lacksVolume) return 'SCM';
     return hasSuperblock(this.mount) ? 'none' : 'Metadata';
+  }
+
+  /** Mounts the file system of the metadata tier, if a format has made one. Throws if it cannot: that storage is not new. */
+  async mountMetadata(): Promise<void> {
+    const { volume } = this.config.scm;
+    if (!volume || volume.kind === 'ram') return;
+    const isReady = isMounted(volume) && statSync(volume.mount).uid === process.getuid?.();
+    if (!isReady) await this.privileged({ op: 'mount', mount: volume.mount });
+  }
+
+  /** Gets access to the block devices that are there now. Returns why it has not, by the device's name in `bdev_list`. */
+  findDevices(): Promise<Map<string, unknown>> {
+    return this.access.refresh(this.config.data);
+  }
+
+  /** Whether the configuration lists an SSD at this PCI address for this engine. */
+  lists(address: string): boolean {
+    return this.deviceNames.includes(address);
+  }
+
+  /** Returns a listed SSD to the kernel's driver, and gets access to it. */
+  async rebind(address: string): Promise<void> {
+    await this.privileged({ op: 'bind', device: address });
+    const failure = (await this.findDevices()).get(address);
+    if (failure !== undefined) throw failure;
+  }
+
+  /** Adds an SSD to a data tier of class `nvme`. A running engine finds its link. */
+  async addSsd(address: string): Promise<void> {
+    const { data } = this.config;
+    if (data?.linkDirectory === undefined)
+      throw new Error(`engine ${this.config.index} was started without class nvme: restart daos_server`);
+    if (!this.lists(address)) {
+      const path = join(data.linkDirectory, address);
+      this.config = { ...this.config, data: { ...data, devices: [...data.devices, path], addresses: [...blockDevicesOf(data), address] } };
+      this.blockDevices = [...this.blockDevices, this.tierDevice(path)];
+    }
+    await this.rebind(address);
+  }
+
+  /** The NVMe devices of both tiers that the kernel drives now. */
+  ssds(): Ssd[] {
+    return this.deviceNames.flatMap((device, index) => {
+      const controller = controllerOf(device);
+      const smartLog = (): Promise<Uint8Array> => this.privileged({ op: 'smart_log', device });
+      return controller?.name ? [{ controller, path: this.blockDevices[index]?.path, smartLog }] : [];
+    });
   }
 
   async expectMounts(): Promise<void> {
@@ -106,7 +156,9 @@ export class EngineStorage {
 
   /** Throws what a format has to be refused for. `discardsData`: the administrator knows that the storage was in use. */
   async checkFormattable(discardsData = false): Promise<void> {
-    await this.metadata.checkFormattable();
+    await this.mountMetadata();
+    if (!this.lacksVolume) await this.metadata.checkFormattable();
+    for (const failure of (await this.findDevices()).values()) throw failure;
     for (const device of this.data) await device.checkFormattable();
     const orphaned = discardsData ? undefined : await this.orphanedData();
     if (orphaned) throw orphaned;
@@ -140,10 +192,12 @@ export class EngineStorage {
   /** Makes the SCM tier empty and ready for a superblock. Refuses formatted storage without `reformat`. */
   async formatScm(reformat: boolean, replace = false): Promise<void> {
     if (this.formatNeed() === 'none' && !reformat) throw faultStorageAlreadyFormatted(this.mount);
+    const { volume } = this.config.scm;
+    // first, because it can still be refused
+    if (volume && (this.lacksVolume || volume.kind === 'ram')) await this.privileged({ op: 'format', mount: volume.mount });
     for (const kept of this.replacedData) await (replace ? kept.keep() : kept.discard());
     await this.clear();
     await this.metadata.create();
-    if (this.config.scm.storageClass === 'ram') await this.mountTmpfs();
   }
 
   /** Makes the data tier and the file that tells the engine where it is. */
@@ -154,7 +208,7 @@ export class EngineStorage {
 
   /** The next start asks for a format again. */
   async invalidate(): Promise<void> {
-    await setSuperblockAside(this.mount);
+    if (!this.lacksVolume) await setSuperblockAside(this.mount);
   }
 
   /** Called at every start, so that a changed configuration reaches the engine. */
@@ -177,6 +231,22 @@ export class EngineStorage {
     return [...this.directories, ...this.blockDevices];
   }
 
+  /** Whether the file system of the metadata tier is still to be made or mounted. */
+  private get lacksVolume(): boolean {
+    const { volume } = this.config.scm;
+    return volume !== undefined && !mountAt(volume.mount);
+  }
+
+  /** The block devices as the configuration names them: those of the data tier in their order, then that of the metadata tier. */
+  private get deviceNames(): string[] {
+    const { scm, data } = this.config;
+    return [...blockDevicesOf(data), ...(scm.volume && scm.volume.kind !== 'ram' ? [scm.volume.device] : [])];
+  }
+
+  private tierDevice(path: string): TierDevice {
+    return new TierDevice(path, { systemName: this.systemName, storageDir: this.mount });
+  }
+
   private async markedPaths(): Promise<string[]> {
     return (await Promise.all(this.data.map(async (device) => ((await device.isMarked()) ? [device.path] : [])))).flat();
   }
@@ -185,7 +255,7 @@ export class EngineStorage {
   private async checkRoom(): Promise<void> {
     const { scm, data, index } = this.config;
     const tiers = [
-      ...(scm.storageClass === 'file' ? [{ directory: this.metadata, key: 'scm_size', bytes: scm.sizeBytes }] : []),
+      ...(scm.volume ? [] : [{ directory: this.metadata, key: 'scm_size', bytes: scm.sizeBytes }]),
       ...this.directories.map((directory) => ({ directory, key: 'bdev_size', bytes: data?.sizeBytes ?? 0n })),
     ];
     for (const { directory } of tiers) {
@@ -208,33 +278,16 @@ export class EngineStorage {
     await setSuperblockAside(this.mount);
     for (const directory of this.directories) await directory.clear();
     await this.metadata.clear();
-    if (this.config.scm.storageClass === 'ram' && this.metadata.exists && isMountPoint(this.mount)) await run('umount', [this.mount]);
-  }
-
-  private async mountTmpfs(): Promise<void> {
-    const size = this.config.scm.sizeBytes === 0n ? '50%' : String(this.config.scm.sizeBytes);
-    try {
-      await run('mount', ['-t', 'tmpfs', '-o', `size=${size}`, 'tmpfs', this.mount]);
-    } catch (cause) {
-      throw new Fault(
-        {
-          domain: 'storage',
-          code: 601,
-          description: `a RAM disk cannot be mounted at ${this.mount}: ${firstLine(cause)}`,
-          resolution: 'run daos_server as root, or use storage class "file" for tier 0',
-        },
-        { cause },
-      );
-    }
   }
 }
 
 /** In the form of a block-device configuration, so that tools that read one find the tier. */
 function dataConfig(
-  { storageClass, devices, sizeBytes, isDirect, otherDevices }: DataTier,
+  { storageClass, devices, sizeBytes, isDirect, otherDevices, linkDirectory }: DataTier,
   autoFaulty: EngineConfig['autoFaulty'],
 ): object {
-  const tier = { method: 'data_tier', params: { class: storageClass, direct_io: isDirect, other_devices: otherDevices } };
+  const params = { class: storageClass, direct_io: isDirect, other_devices: otherDevices, link_directory: linkDirectory };
+  const tier = { method: 'data_tier', params };
   const config = devices.map((filename, index) => ({
     method: 'bdev_aio_create',
     params: { name: `AIO_${index}`, filename, block_size: 4096, size: Number(sizeBytes) },
@@ -262,16 +315,4 @@ export async function folderCapacity(folder: string, configuredBytes: bigint): P
 function identityOf(path: string): string {
   const found = statSync(path, { bigint: true });
   return found.isBlockDevice() ? String(found.rdev) : `${found.dev}:${found.ino}`;
-}
-
-function isMountPoint(path: string): boolean {
-  return readFileSync('/proc/self/mounts', 'utf8')
-    .split('\n')
-    .some((line) => line.split(' ')[1] === realpathSync(path));
-}
-
-function firstLine(error: unknown): string {
-  const { stderr, message } = error as { stderr?: unknown; message?: unknown };
-  const text = typeof stderr === 'string' && stderr !== '' ? stderr : String(message);
-  return text.trim().split('\n')[0] ?? '';
 }

@@ -7,6 +7,8 @@ import type { NetworkScanResp } from '@daos/proto/ctl/network';
 
 import { loadServerConfig } from '../config/server_config.js';
 import { networkScan } from '../ctl/network_scan.js';
+import { nvmeControllers, whyNoNamespace } from './nvme.js';
+import { pmemNamespaces } from './pmem.js';
 
 const HOST = 'localhost';
 
@@ -25,21 +27,19 @@ export function runNetworkScan(context: VerbContext): VerbResult {
   return { json: { [String(hash)]: { HostFabric: fabric, HostSet: HOST } } };
 }
 
-/** `daos_server nvme scan`: the controllers that the kernel drives. Engines use them through a file system. */
+/** `daos_server nvme scan`. */
 export function runNvmeScan(context: VerbContext, sys = new Sysfs()): VerbResult {
   checkConfig(context);
-  const controllers = sys.list('class/nvme').map((name) => {
-    const device = `class/nvme/${name}`;
-    const namespaces = sys.list(device).filter((entry) => /^nvme\d+(c\d+)?n\d+$/.test(entry));
-    return {
-      model: sys.read(`${device}/model`) ?? '',
-      serial: sys.read(`${device}/serial`) ?? '',
-      pci_addr: sys.pciAddress(device) ?? '',
-      fw_rev: sys.read(`${device}/firmware_rev`) ?? '',
-      socket_id: sys.numaNode(device),
-      namespaces: namespaces.map((entry) => ({ id: Number(/\d+$/.exec(entry)), size: sys.sizeBytes(`${device}/${entry}`) })),
-    };
-  });
+  const found = nvmeControllers(sys);
+  for (const controller of found) if (controller.namespaces.length === 0) context.io.notice(whyNoNamespace(controller));
+  const controllers = found.map(({ model, serial, address, firmware, numaNode, namespaces }) => ({
+    model,
+    serial,
+    pci_addr: address,
+    fw_rev: firmware,
+    socket_id: numaNode,
+    namespaces: namespaces.map(({ id, sizeBytes }) => ({ id, size: sizeBytes })),
+  }));
   const rows = controllers.map((controller) => ({
     'NVMe PCI': controller.pci_addr,
     Model: controller.model,
@@ -55,10 +55,8 @@ export function runNvmeScan(context: VerbContext, sys = new Sysfs()): VerbResult
 export function runScmScan(context: VerbContext, sys = new Sysfs()): VerbResult {
   checkConfig(context);
   const { socket } = context.options;
-  const namespaces = sys
-    .list('block')
-    .filter((name) => name.startsWith('pmem'))
-    .map((name) => ({ blockdev: name, numa_node: sys.numaNode(`block/${name}/device`), size: sys.sizeBytes(`block/${name}`) }))
+  const namespaces = pmemNamespaces(sys)
+    .map(({ blockdev, numaNode, sizeBytes }) => ({ blockdev, numa_node: numaNode, size: sizeBytes }))
     .filter(({ numa_node }) => socket === undefined || numa_node === socket);
   const rows = namespaces.map(({ blockdev, numa_node, size }) => ({
     'SCM Namespace': blockdev,
@@ -78,7 +76,7 @@ function scanFabric(provider: string): NetworkScanResp {
 }
 
 /** No key of the configuration changes a scan, but a file that is named must be valid, as in DAOS. */
-function checkConfig({ options: { config }, io }: VerbContext): void {
+export function checkConfig({ options: { config }, io }: VerbContext): void {
   if (typeof config === 'string') io.print(`DAOS Server config loaded from ${loadServerConfig(config).path}\n`);
 }
 

@@ -4,6 +4,8 @@ import { Upkeep, errorMessage } from '@daos/gurt';
 import type { EngineInstance } from '../instance.js';
 
 const PERIOD_MS = 1_000;
+/** The helper logs each attempt. */
+const MOUNT_RETRY_MS = 10_000;
 
 export interface MountWatchOptions {
   readonly log: ControlLog;
@@ -15,6 +17,7 @@ export interface MountWatchOptions {
 /** Starts an engine on a disk that is mounted late, also over storage that was formatted in its absence. */
 export class MountWatch extends Upkeep {
   private isStopped = false;
+  private mountTriedAtMs = -Infinity;
 
   constructor(
     private readonly instance: EngineInstance,
@@ -44,9 +47,22 @@ export class MountWatch extends Upkeep {
       });
     } else if (instance.state === 'Ready') {
       await storage.dropReplacedData();
+    } else if (this.lacksMount()) {
+      if (performance.now() - this.mountTriedAtMs < MOUNT_RETRY_MS) return;
+      this.mountTriedAtMs = performance.now();
+      await watch.exclusively(async () => {
+        await storage.mountMetadata();
+        if (this.lacksMount() && !this.isStopped) instance.start();
+      });
     } else if (instance.state === 'Stopped' && instance.lastError !== '' && (await storage.hasDataArrived())) {
       this.startOn(storage.dataFolders.join(', '));
     }
+  }
+
+  /** Without its metadata the engine has no rank, so no command could start it. */
+  private lacksMount(): boolean {
+    const { state, lastError, hasSeenStorage } = this.instance;
+    return state === 'Stopped' && lastError !== '' && !hasSeenStorage;
   }
 
   private async hasNewMetadata(isCommanded: boolean): Promise<boolean> {

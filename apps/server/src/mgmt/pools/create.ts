@@ -125,7 +125,11 @@ export class PoolCreator {
       count: byRank.size,
       targets: engine?.targets ?? 1,
       hasData,
+      hasRoles: engine?.hasRoles,
     });
+    if (request.memRatio > 0 && request.memRatio !== 1) {
+      this.context.log.notice(`--mem-ratio of pool ${request.uuid} has no effect: the page cache holds the metadata that is in use`);
+    }
     await requireRoom(this.context, byRank, tierBytes, largestPoolHint(request, usages));
     return tierBytes;
   }

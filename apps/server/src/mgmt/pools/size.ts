@@ -18,6 +18,8 @@ export interface RankShape {
   readonly count: number;
   readonly targets: number;
   readonly hasData: boolean;
+  /** Their configuration has `bdev_roles`, for which `dmg` sends a memory ratio. */
+  readonly hasRoles?: boolean | undefined;
 }
 
 /** Bytes per rank of the tiers: SCM, NVMe. */
@@ -29,7 +31,7 @@ export type TierBytes = readonly [bigint, bigint];
  */
 export function requestedTierBytes(request: PoolCreateReq, ranks: RankShape): TierBytes {
   const { targets, hasData } = ranks;
-  if (request.memRatio > 0) throw faultMemRatioWithoutRoles();
+  if (request.memRatio > 0 && !ranks.hasRoles) throw faultMemRatioWithoutRoles();
   const [scm, nvme] = request.tierBytes.length > 0 ? explicitBytes(request, hasData) : ratioBytes(request, ranks.count, hasData);
   const least: TierBytes = [SCM_BYTES_MIN_PER_TARGET * BigInt(targets), nvme === 0n ? 0n : NVME_BYTES_MIN_PER_TARGET * BigInt(targets)];
   if (scm < least[0]) throw faultScmTooSmall(SCM_BYTES_MIN_PER_TARGET, adviceOf(request, least, ranks, 'SCM'));

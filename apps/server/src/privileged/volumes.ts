@@ -1,0 +1,107 @@
+import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { chmod, chown, mkdir } from 'node:fs/promises';
+
+import { RawDevice, contentOf, eraseLabelsCommand, withDevice, type DeviceContent } from '@daos/bio/internal';
+import { DaosError } from '@daos/common';
+import { mountTable, visibleAt, type MountEntry } from '@daos/native';
+
+import type { Volume } from '../config/tiers.js';
+import { deviceNumberOf, supportsDax } from '../host/block_device.js';
+import { devicePathOf } from '../host/nvme.js';
+import { runTool } from '../host/run_tool.js';
+import { checkOnlyRootCanRedirect } from './trusted_path.js';
+
+/** Marks the file systems that a format has made. Those of the C DAOS have the label `daos`, and so are foreign. */
+const LABEL = 'daos_metadata';
+const MOUNT_OPTIONS = 'nosuid,nodev,noatime';
+
+type DeviceVolume = Exclude<Volume, { kind: 'ram' }>;
+
+export interface MountOptions {
+  readonly mayFormat: boolean;
+  readonly owner: number | undefined;
+}
+
+/** Needs no privilege. DER_BUSY when something else is mounted in its place. */
+export function isMounted(volume: Volume): boolean {
+  const entry = mountAt(volume.mount);
+  if (!entry || volume.kind === 'ram') return entry !== undefined;
+  if (entry.device === deviceNumberOf(devicePathOf(volume.device))) return true;
+  throw new DaosError('BUSY', `${entry.source} is mounted at ${volume.mount} instead of ${volume.device}: unmount it, or use class file`);
+}
+
+export function isOwnFileSystem(content: DeviceContent | undefined): boolean {
+  return content?.type === 'ext4' && content.label === LABEL;
+}
+
+export function mountAt(path: string): MountEntry | undefined {
+  return existsSync(path) ? visibleAt(mountTable(), realpathSync(path)) : undefined;
+}
+
+/**
+ * Mounts a volume, unless it is blank and may not be formatted. No file system is ever made over another, not even over our own: a
+ * reformat deletes its files. A mount that is there already is left alone, except that a RAM disk gets its configured size at a format.
+ */
+export async function mountVolume(volume: Volume, { mayFormat, owner }: MountOptions): Promise<void> {
+  const { mount } = volume;
+  if (owner !== undefined) checkOnlyRootCanRedirect(mount);
+  if (isMounted(volume)) {
+    if (volume.kind !== 'ram') return giveOwn(volume, owner);
+    if (mayFormat && mountAt(mount)?.type === 'tmpfs') await runTool('mount', ['-o', `remount,${ramSize(volume.sizeBytes)}`, mount]);
+    return;
+  }
+  if (volume.kind === 'ram' && !mayFormat) return;
+  if (existsSync(mount) && readdirSync(mount).length > 0) {
+    throw new DaosError('EXIST', `a mount at ${mount} would hide the files there: move them away, or choose another directory`);
+  }
+  if (volume.kind === 'ram') {
+    await mkdir(mount, { recursive: true, mode: 0o755 });
+    const options = `${MOUNT_OPTIONS},mode=0700,uid=${owner ?? 0},${ramSize(volume.sizeBytes)}`;
+    await runTool('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', mount]);
+    return;
+  }
+  const path = devicePathOf(volume.device);
+  if (owner !== undefined) checkOnlyRootCanRedirect(path);
+  if (await isBlank(path, volume)) {
+    if (!mayFormat) return;
+    await runTool('mkfs.ext4', ['-q', '-L', LABEL, '-b', '4096', '-m', '0', path]);
+  }
+  await mkdir(mount, { recursive: true, mode: 0o755 });
+  await runTool('mount', ['-t', 'ext4', '-o', `${MOUNT_OPTIONS}${volume.kind === 'dax' ? ',dax=always' : ''}`, path, mount]);
+  await giveOwn(volume, owner);
+}
+
+/** False if it has our file system. Throws if it is in use, or holds anything else. */
+async function isBlank(path: string, { kind, device }: DeviceVolume): Promise<boolean> {
+  if (deviceNumberOf(path) === undefined) {
+    const remedy = kind === 'dax' ? 'create the namespace with "sudo daos_server scm prepare", or correct scm_list' : 'correct its name';
+    throw new DaosError('NONEXIST', `there is no block device ${path}: ${remedy}`);
+  }
+  if (kind === 'dax' && !supportsDax(path)) {
+    throw new DaosError('NOTSUPPORTED', `${path} does not support DAX: class dcpm needs persistent memory in the mode fsdax`);
+  }
+  const name = device === path ? path : `${device} (${path})`;
+  const refusal = (what: string, erase: string): DaosError =>
+    new DaosError('EXIST', `${name} holds ${what}: correct the configuration, or give up its data with "${erase}"`);
+  return withDevice(RawDevice.open(path, { isExclusive: true }), async (raw) => {
+    const content = await contentOf(path);
+    if (isOwnFileSystem(content)) return false;
+    if (content) throw refusal(content.description, `wipefs --all ${path}`);
+    const label = await raw.readLabel().catch((error: unknown) => {
+      throw error instanceof DaosError && error.der.startsWith('DF_') ? refusal(`data (${error.detail})`, eraseLabelsCommand(path)) : error;
+    });
+    if (label) throw refusal(`the data tier of engine ${label.engine}`, eraseLabelsCommand(path));
+    return true;
+  });
+}
+
+/** A file system that an administrator has made and mounted keeps its owner. */
+async function giveOwn({ mount, device }: DeviceVolume, owner: number | undefined): Promise<void> {
+  if (!isOwnFileSystem(await contentOf(devicePathOf(device)))) return;
+  await chmod(mount, 0o700);
+  if (owner !== undefined) await chown(mount, owner, -1);
+}
+
+function ramSize(bytes: bigint): string {
+  return `size=${bytes === 0n ? '50%' : bytes}`;
+}
