@@ -1,6 +1,7 @@
 import { ContProp, MapOp, contStatusPack, contStatusUnpack, poolMapUpdate, type Uuid } from '@daos/common';
 import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
 import { until } from '@daos/gurt/testing';
+import { poolChangeTargets } from '@daos/pool/internal';
 import { rdbStringKey } from '@daos/rdb';
 
 import { contPath } from '../src/ds/layout.js';
@@ -54,6 +55,21 @@ describe('redundancy of containers', () => {
     await expect(fixture.open(alice, under.container, RW)).resolves.toBeDefined();
     expect(fixture.targets.unclean.get(under.container)).toBeUndefined();
   });
+
+  it.each(['admin', 'detection'] as const)(
+    'keeps a rank in the pool that it would lose data without, unless forced: %s',
+    async (source) => {
+      await make(0n);
+      const redundant = await make(1n);
+      const request = (rank: number, force = false) =>
+        poolChangeTargets(fixture.poolService, fixture.op(), { op: MapOp.EXCLUDE, targets: [{ rank }], source, force });
+      await request(1);
+      await expect(request(2)).rejects.toThrow(new RegExp(`DER_RF.*container ${redundant} would lose data`));
+      expect(fixture.poolService.map.servingRanks()).toEqual([0, 2, 3]);
+      await request(2, true);
+      expect(fixture.poolService.map.servingRanks()).toEqual([0, 3]);
+    },
+  );
 
   it('is at risk after fewer from the end of a rebuild that crowds an object into fewer fault domains, until one spreads it', async () => {
     const [spread, crowded] = [await make(1n), await make(1n)];

@@ -10,6 +10,7 @@ export { DISK_FULL } from './faults/target_report.js';
 export { ReplaceAction } from '../membership_rpc.js';
 export { dsPoolSvcMap, dsPoolSvcOmit, dsPoolSvcReplace } from './membership/client.js';
 export { checkHasPlaces } from './membership/map_plan.js';
+export { poolChangeTargets } from './membership/map_change.js';
 export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';
 export { absencesUpdate } from './membership/absences.js';
