@@ -80,6 +80,18 @@ const obstacle = mountObstacle();
     expect(await shell('cat main/all/* | sort -n')).toBe(await shell('seq 200'));
   });
 
+  it('by default keeps all closed files and returned renames after a crash', async () => {
+    const last = { closed: 'echo last > last', renamed: 'mv 1 last' };
+    for (const [name, command] of Object.entries(last)) {
+      const dfuse = await mount(name);
+      await shell(`mkdir ${name}; cd ${name}; for i in $(seq 20); do echo $i > $i; done; ${command}; kill -KILL ${dfuse.pid}`, name);
+      await ended(dfuse);
+      await unmount(name);
+      expect(readFileSync(at('main', name, 'last'), 'utf8')).toBe(name === 'closed' ? 'last\n' : '1\n');
+      expect(readdirSync(at('main', name))).toHaveLength(name === 'closed' ? 21 : 20);
+    }
+  });
+
   it('in asynchronous mode keeps a prefix of the operations after a crash, with all that was before an fsync', async () => {
     const dfuse = await mount('crashed', '--async');
     const script = `mkdir prefix; cd prefix
