@@ -37,6 +37,12 @@ function linksOf(page: string): { path: string; anchor: string | undefined }[] {
   }));
 }
 
+/** The titles of the tests in a source file that are not skipped: the first argument of `it(`, `itLong(`, `it.each(...)(` and the like. */
+function titlesOf(source: string): string[] {
+  const calls = source.matchAll(/^ *(?:(?:it|test)(?!\.(?:skip|todo))[\w.]*(?:\(.*\))?|\]\))\(\s*(['"`])(.+?)\1,/gm);
+  return [...calls].map(([, , title = '']) => title);
+}
+
 describe('the Markdown pages', () => {
   it('are all found', () => {
     expect(PAGES.length).toBeGreaterThan(30);
@@ -69,4 +75,35 @@ describe('the Markdown pages', () => {
     );
     expect(calls).toEqual([]);
   });
+});
+
+describe('the guarantees', () => {
+  const PAGE = 'docs/concepts/guarantees.md';
+  const sections = read(PAGE).split(/^### /m).slice(1);
+  const testsOf = (text: string) => [...text.matchAll(/^- Test: \[(.+)\]\((.+\.test\.ts)\)$/gm)];
+
+  it('are numbered in order, are at most 40, and each name a test', () => {
+    expect(sections.map((text) => parseInt(text))).toEqual(sections.map((_, i) => i + 1));
+    expect(sections.length).toBeGreaterThan(0);
+    expect(sections.length).toBeLessThanOrEqual(40);
+    expect(sections.filter((text) => testsOf(text).length === 0)).toEqual([]);
+    expect(testsOf(read(PAGE))).toHaveLength(read(PAGE).split('.test.ts').length - 1);
+  });
+
+  it('name only tests that exist', () => {
+    const missing = testsOf(read(PAGE)).filter(([, name = '', path = '']) => {
+      const titles = titlesOf(read(join(dirname(PAGE), path)));
+      return !titles.some((title) => (name.endsWith('…') ? title.startsWith(name.slice(0, -1)) : title === name));
+    });
+    expect(missing.map(([line]) => line)).toEqual([]);
+  });
+});
+
+it('each step of the tour of the code names a file, and a function or class that it exports', () => {
+  const steps = read('CODE_TOUR.md').match(/^\| \d+ \|.*/gm) ?? [];
+  const wrong = steps.filter((step) => {
+    const [, path, name] = /\]\((\S+\.ts)\) \| `(\w+)`/.exec(step) ?? [];
+    return !path || !new RegExp(`^export (async )?(function\\*?|class) ${name}\\b`, 'm').test(read(path));
+  });
+  expect([steps.length > 0, wrong]).toEqual([true, []]);
 });
