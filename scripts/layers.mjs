@@ -58,7 +58,7 @@ export const MAY_IMPORT = {
   'apps/local': [...CLIENT, 'console-app'],
   'apps/metrics': ['gurt', 'common', 'drpc'],
   'apps/server': [...DC, 'control', 'rdb'],
-  'bindings/c': ['gurt', 'common', 'native', 'client', 'dfs'],
+  'bindings/c': ['gurt', 'common', 'native', 'client', 'dfs', 'control', 'archive'],
   'apps/engine': [...L4, ...RPC, ...halves('ds')],
 };
 

@@ -22,7 +22,8 @@ const LIBRARIES = [
   { name: 'gurt', version: '4.9.0', headers: /^(gurt\/|daos_errno)/, needs: [] },
   { name: 'cart', version: '4.9.0', needs: ['gurt'] },
   { name: 'daos_common', needs: ['gurt'] },
-  { name: 'daos', version: API_VERSION, headers: /^daos(?!_errno|_fs|_uns)/, needs: ['gurt'] },
+  { name: 'daos', version: API_VERSION, headers: /^daos(?!_errno|_fs|_uns|\/tests_lib)/, needs: ['gurt'] },
+  { name: 'daos_tests', headers: /^daos\/tests_lib/, needs: [] },
   { name: 'dfs', headers: /^daos_fs/, needs: ['daos', 'gurt'] },
   { name: 'duns', headers: /^daos_uns/, needs: ['daos', 'gurt'] },
 ];
@@ -65,6 +66,7 @@ export async function makeSdk(prefix, { sanitize = false } = {}) {
   try {
     await generateSources(join(prefix, 'include'), work);
     writePkgConfigs(prefix, 'lib64');
+    writeApiVersion(join(prefix, 'lib64'), API_VERSION);
     for (const library of LIBRARIES) {
       await link(library, join(prefix, 'lib64'), work, [`-I${join(prefix, 'include')}`, ...cflags]).catch((error) =>
         fail(`cannot build the SDK, which needs a C compiler: ${error.message}`),
@@ -83,6 +85,16 @@ export async function makeSdk(prefix, { sanitize = false } = {}) {
  */
 export function writePkgConfigs(prefix, libdir) {
   for (const library of LIBRARIES) writePkgConfig(library, prefix, libdir);
+}
+
+/**
+ * DAOS's pydaos.raw reads from this file which `libdaos.so.VERSION` it loads.
+ * @param {string} directory of the libraries
+ * @param {string} version
+ * @returns {void}
+ */
+export function writeApiVersion(directory, version) {
+  write(join(directory, 'daos/API_VERSION'), `${version}\n`);
 }
 
 /**

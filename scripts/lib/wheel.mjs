@@ -8,10 +8,12 @@ import { basename, join } from 'node:path';
 import { promisify } from 'node:util';
 
 import { strip } from './release/files.mjs';
+import { writeApiVersion } from './sdk.mjs';
 import { ROOT, rootManifest } from './workspace.mjs';
 
-/** By their sonames, because a wheel cannot hold symbolic links. */
-const LIBRARIES = ['libgurt.so.4', 'libdaos.so.2', 'libdfs.so', 'libduns.so'];
+const DAOS_SOVERSION = '2';
+/** By their sonames, because a wheel cannot hold symbolic links. Only DAOS's pydaos.raw loads the last two. */
+const LIBRARIES = ['libgurt.so.4', `libdaos.so.${DAOS_SOVERSION}`, 'libdfs.so', 'libduns.so', 'libdaos_common.so', 'libdaos_tests.so'];
 const BRIDGE = 'lib/daos/bridge';
 /** ctypes ties it to no version of Python. */
 const TAG = `py3-none-linux_${process.arch === 'arm64' ? 'aarch64' : 'x86_64'}`;
@@ -32,6 +34,7 @@ export async function makeWheel(prefix, directory) {
     // The link to the Node.js of this machine means nothing on another.
     cpSync(join(prefix, BRIDGE), join(sdk, BRIDGE), { recursive: true, filter: except('node') });
     for (const name of LIBRARIES) cpSync(realpathSync(join(prefix, 'lib64', name)), join(sdk, 'lib64', name));
+    writeApiVersion(join(sdk, 'lib64'), DAOS_SOVERSION);
     strip(sdk);
     cpSync(join(ROOT, 'LICENSE'), join(work, info, 'LICENSE'));
     for (const [name, lines] of Object.entries(metadataOf(version, license))) writeLines(join(work, info, name), lines);

@@ -233,6 +233,8 @@ snapshot_is_listed_and_indexed(void)
 	OK(daos_oit_open(coh, snapshot, &oit, NULL));
 	OK(daos_oit_close(oit, NULL));
 	OK(RUN(CONT_AGGREGATE, daos_cont_aggregate_t, coh, snapshot));
+	OK(RUN(CONT_ROLLBACK, daos_cont_rollback_t, coh, snapshot));
+	EQUAL(RUN(CONT_ROLLBACK, daos_cont_rollback_t, coh, snapshot + 1), -DER_NONEXIST);
 }
 
 static uint32_t

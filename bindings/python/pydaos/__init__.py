@@ -6,6 +6,8 @@
 from typing import TYPE_CHECKING
 
 from ._native.errors import DaosErrorCode, PyDError
+from ._native.interruption import raise_if_interrupted
+from ._native.library import LIBRARY_DIRECTORY
 from ._native.snapshots import create_snapshot, destroy_snapshot, list_snapshots
 from ._native.values import ObjClassID
 from ._objects.checker import check
@@ -14,6 +16,7 @@ from ._objects.dictionary import DDict
 from ._objects.transaction import Transaction
 
 __all__ = [
+    "LIBRARY_DIRECTORY",
     "DCont",
     "DDict",
     "DObjNotFound",
@@ -46,6 +49,10 @@ class DaosClient:
     """In DAOS, an instance keeps the library initialized. Here the import does that, for the life of the process."""
 
     connected = True
+
+    def __init__(self) -> None:
+        # DAOS's pydaos.raw makes an instance before each of its calls, which do not pass through our declarations.
+        raise_if_interrupted()
 
     @classmethod
     def cleanup(cls) -> None:

@@ -95,6 +95,27 @@ print(fs.cat_file(path), fs.exists("{directory}/model"))
     assert (result.stdout, result.stderr) == ("interrupted\nb'' False\n", "")
 
 
+def test_ctrl_c_in_a_call_of_pydaos_raw_is_raised_before_its_next_one(python, name):
+    result = python(
+        f"""{FIND_BRIDGE}
+import ctypes, pydaos
+signal.signal(signal.SIGINT, signal.default_int_handler)
+os.kill(bridge, signal.SIGSTOP)
+try:
+    threading.Timer(1, os.kill, (os.getpid(), signal.SIGINT)).start()
+    print(ctypes.CDLL(str(pydaos.LIBRARY_DIRECTORY / "libdaos.so.2")).daos_tx_close(0, None))
+    pydaos.DaosClient()
+except KeyboardInterrupt:
+    print("interrupted")
+finally:
+    os.kill(bridge, signal.SIGCONT)
+print(fs.exists("tank/home"))
+""",
+        BRIDGE_OF=name,
+    )
+    assert (result.stdout, result.stderr) == ("-1006\ninterrupted\nTrue\n", "")
+
+
 def test_a_handler_that_returns_runs_during_a_call_and_leaves_it_alone(python, directory, name):
     result = python(
         f"""{FIND_BRIDGE}

@@ -41,7 +41,7 @@ describe('the C libraries', () => {
     temp = await TempSystem.start({ engines: 3 });
     writeFileSync(join(temp.work, 'example.c'), /```c\n(.*?)```/s.exec(MANUAL)![1]!);
     await Promise.all([
-      sdk.compile(join(temp.work, 'tests'), SOURCES, ['-D_GNU_SOURCE', '-pthread']),
+      sdk.compile(join(temp.work, 'tests'), [...SOURCES, '-ldaos_tests'], ['-D_GNU_SOURCE', '-pthread']),
       sdk.compile(join(temp.work, 'example'), [join(temp.work, 'example.c')]),
     ]);
   });
@@ -100,7 +100,7 @@ describe('the C libraries', () => {
     const declared = readdirSync(include)
       .filter((name) => name.endsWith('.h'))
       .flatMap((name) => /Not supported.*?\n\n/s.exec(readFileSync(join(include, name), 'utf8'))?.[0].match(/\w+(?=\()/g) ?? []);
-    expect(declared).toContain('daos_cont_rollback');
+    expect(declared).toContain('daos_cont_subscribe');
     expect([...MANUAL_UNSUPPORTED].sort()).toEqual(declared.sort());
   });
 

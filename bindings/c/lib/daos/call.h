@@ -87,6 +87,9 @@ void daos_call_owner_id(struct daos_call *call, bool is_group, const char *princ
 int  daos_deliver_sys_info(void *destination, const void *data, size_t size);
 int  daos_deliver_pools(void *destination, const void *data, size_t size);
 
+/* layout.c */
+int  daos_deliver_layout(void *destination, const void *data, size_t size);
+
 /* prop_wire.c */
 void daos_call_props(struct daos_call *call, const daos_prop_t *props);
 void daos_call_prop_types(struct daos_call *call, const daos_prop_t *props);

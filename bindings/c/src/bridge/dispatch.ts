@@ -11,6 +11,7 @@ import type { Frame } from '../wire/frame.js';
 import { ARRAY_HANDLERS } from './daos/array.js';
 import { CONTAINER_HANDLERS, PROPERTY_HANDLERS, SECURITY_HANDLERS } from './daos/container.js';
 import { KV_HANDLERS } from './daos/kv.js';
+import { LAYOUT_HANDLERS } from './daos/layout.js';
 import { OBJECT_HANDLERS } from './daos/object.js';
 import { POOL_HANDLERS } from './daos/pool.js';
 import { SYSTEM_HANDLERS } from './daos/system.js';
@@ -31,6 +32,7 @@ const HANDLERS: Readonly<Record<string, (args: never, frame: Frame) => unknown>>
   ...SECURITY_HANDLERS,
   ...PROPERTY_HANDLERS,
   ...OBJECT_HANDLERS,
+  ...LAYOUT_HANDLERS,
   ...KV_HANDLERS,
   ...ARRAY_HANDLERS,
   ...TASK_HANDLERS,

@@ -68,17 +68,29 @@ interface Handle {
   children: number;
 }
 
+/** DAOS's pydaos.raw passes the handle of a transaction as an `int`. */
+const TX_ID_MAX = 2 ** 31 - 1;
+
 const log = getLogger('client');
 
 /**
  * What the processes that share a bridge have in common: systems and handles. An ID is never used twice, and begins at random so that
  * one of an earlier bridge is stale. It is also the value of an opaque pointer, above every address so that no runtime follows it.
+ * Only the IDs of transactions are small, and so recur after `TX_ID_MAX` transactions.
  */
 export class Registry {
   readonly byId = new Map<number, Handle>();
   readonly byValue = new WeakMap<object, Handle>();
-  nextId = 2 ** 52 + randomInt(2 ** 47);
+  private nextId = 2 ** 52 + randomInt(2 ** 47);
+  private lastTxId = randomInt(TX_ID_MAX);
   private readonly systems = new Map<string, Promise<Daos>>();
+
+  newId(kind: HandleKind): number {
+    if (kind !== 'tx') return this.nextId++;
+    do this.lastTxId = (this.lastTxId % TX_ID_MAX) + 1;
+    while (this.byId.has(this.lastTxId));
+    return this.lastTxId;
+  }
 
   /** Attaches at first use, and again after a failure. NULL and an empty name are the default system. */
   system(given: string | undefined): Promise<Daos> {
@@ -121,7 +133,7 @@ export class Session {
   add<Kind extends HandleKind>(kind: Kind, value: HandleValues[Kind], parentValue?: object): number {
     const found = parentValue && this.registry.byValue.get(parentValue);
     const parent = found?.owner === this ? found : undefined;
-    const handle = { id: this.registry.nextId++, kind, value, owner: this, parent, children: 0 };
+    const handle = { id: this.registry.newId(kind), kind, value, owner: this, parent, children: 0 };
     if (parent) parent.children++;
     this.registry.byId.set(handle.id, handle);
     this.registry.byValue.set(value, handle);

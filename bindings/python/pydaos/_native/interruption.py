@@ -76,6 +76,11 @@ def cancel_if_interrupted(is_running: Callable[[], bool]) -> None:
         time.sleep(_POLL_SECONDS)
 
 
+def raise_if_interrupted() -> None:
+    """Raise what a signal handler raised during a call that other code made to the library."""
+    _watch.after_call(None)
+
+
 _watch = _Watch()
 for _name in abi.PARAMETERS.keys() - {"daos_cancel_all"}:
     getattr(lib, _name).errcheck = _watch.after_call

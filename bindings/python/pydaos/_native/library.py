@@ -11,7 +11,7 @@ from typing import TYPE_CHECKING, Any, Callable
 
 from . import abi
 
-_DIRECTORY = Path(__file__).parent.parent / "_sdk" / "lib64"
+LIBRARY_DIRECTORY = Path(__file__).parent.parent / "_sdk" / "lib64"
 # Each is loaded by its path before those that need it, so LD_LIBRARY_PATH cannot mix in another build.
 _LIBRARIES = ("libgurt.so.4", "libdaos.so.2", "libdfs.so", "libduns.so")
 
@@ -21,7 +21,7 @@ class _Functions:
 
     def __init__(self) -> None:
         try:
-            *_, dfs, duns = [ctypes.CDLL(str(_DIRECTORY / name)) for name in _LIBRARIES]
+            *_, dfs, duns = [ctypes.CDLL(str(LIBRARY_DIRECTORY / name)) for name in _LIBRARIES]
         except OSError as error:
             raise ImportError(f'pydaos cannot load its C library ({error}): install the wheel that "npm run sdk" builds') from None
         for name, parameters in abi.PARAMETERS.items():

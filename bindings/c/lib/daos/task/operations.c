@@ -55,6 +55,7 @@ open_array(daos_array_open_t *a, daos_event_t *ev)
 	X(CONT_UPDATE_ACL, daos_cont_update_acl_t, daos_cont_update_acl(a->coh, a->acl, ev))                                            \
 	X(CONT_DELETE_ACL, daos_cont_delete_acl_t, daos_cont_delete_acl(a->coh, a->type, a->name, ev))                                  \
 	X(CONT_AGGREGATE, daos_cont_aggregate_t, daos_cont_aggregate(a->coh, a->epoch, ev))                                             \
+	X(CONT_ROLLBACK, daos_cont_rollback_t, daos_cont_rollback(a->coh, a->epoch, ev))                                                \
 	X(CONT_LIST_ATTR, daos_cont_list_attr_t, daos_cont_list_attr(a->coh, a->buf, a->size, ev))                                      \
 	X(CONT_GET_ATTR, daos_cont_get_attr_t, daos_cont_get_attr(a->coh, a->n, a->names, a->values, a->sizes, ev))                     \
 	X(CONT_SET_ATTR, daos_cont_set_attr_t, daos_cont_set_attr(a->coh, a->n, a->names, a->values, a->sizes, ev))                     \

@@ -93,6 +93,10 @@ export const CONTAINER = {
     ev: event,
   }),
   daos_cont_aggregate: remote('Requests aggregation up to an epoch.', { coh: container, epoch, ev: event }),
+  daos_cont_rollback: remote(
+    'Returns all objects to a snapshot, atomically, after taking the snapshot before-rollback.TIME. DER_BUSY while another handle is open for writing. Modify nothing through `coh` until it has completed.',
+    { coh: container, epoch, ev: event },
+  ),
   daos_cont_create_snap: remote('Takes a snapshot. `name` may be NULL; DER_EXIST when it is taken.', {
     coh: container,
     epoch: out('daos_epoch_t'),

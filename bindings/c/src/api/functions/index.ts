@@ -3,7 +3,7 @@ import { CONTAINER, PROPERTY, SECURITY, TRANSACTION } from './container.js';
 import { DFS_ADMINISTRATION, DFS_ENTRY, DFS_LISTING, DFS_MOUNT } from './dfs.js';
 import { DFS_SYS } from './dfs_sys.js';
 import { DUNS } from './duns.js';
-import { ARRAY, KV, OBJECT } from './object.js';
+import { ARRAY, KV, LAYOUT, OBJECT } from './object.js';
 import { POOL } from './pool.js';
 import { SYSTEM } from './system.js';
 import { TASK } from './tasks.js';
@@ -16,6 +16,7 @@ const BY_HEADER: Readonly<Record<string, Readonly<Record<string, Remote>>>> = {
   'daos_security.h': SECURITY,
   'daos_prop.h': PROPERTY,
   'daos_obj.h': OBJECT,
+  'daos/object.h': LAYOUT,
   'daos_kv.h': KV,
   'daos_array.h': ARRAY,
   'daos_task.h': TASK,

@@ -121,6 +121,13 @@ export const LOCAL: Readonly<Record<string, Readonly<Record<string, string>>>> =
     'int daos_oit_list_filter(daos_handle_t oh, daos_obj_id_t *oids, uint32_t *nr, daos_anchor_t *anchor, daos_oit_filter_cb *filter, daos_event_t *ev)':
       'One page of the IDs for which `filter` is positive; a negative result ends the call. It blocks even with an event.',
   },
+  'daos/object.h': {
+    'int daos_obj_layout_free(struct daos_obj_layout *layout)': 'Frees the result of daos_obj_layout_get, and returns 0.',
+  },
+  'daos/tests_lib.h': {
+    'daos_obj_id_t dts_oid_gen(unsigned int seed)':
+      'An ID for daos_obj_generate_oid. `lo` has the seed in its upper half, and in the lower a counter that begins at 1 in each process.',
+  },
   'daos_array.h': {
     'int daos_array_read(daos_handle_t oh, daos_handle_t th, daos_array_iod_t *iod, d_sg_list_t *sgl, daos_event_t *ev)':
       'Reads ranges into buffers of exactly their size. Holes are left untouched; in a byte array, those below the end read as zeros.',

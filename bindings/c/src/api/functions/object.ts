@@ -1,11 +1,12 @@
 import { recxsOf } from '../../wire/values.js';
-import { globalIn, globalOut, iods, iov, key, keys, sglOut } from '../compound_parameters.js';
+import { RESULT_BYTES_MAX, globalIn, globalOut, iods, iov, key, keys, sglOut } from '../compound_parameters.js';
 import {
   anchor,
   bigint,
   boolean,
   byteString,
   container,
+  delivered,
   epoch,
   event,
   flags64,
@@ -168,6 +169,13 @@ export const OBJECT = {
     marker: optional(iov('IN', 'd_iov_t *')),
     ev: event,
   }),
+};
+
+export const LAYOUT = {
+  daos_obj_layout_get: remote(
+    'The targets of each redundancy group of an object, without an RPC. A shard that has none has the rank -1. Free the result with daos_obj_layout_free.',
+    { coh: container, oid, layout: delivered('struct daos_obj_layout **', 4 * RESULT_BYTES_MAX, 'daos_deliver_layout') },
+  ),
 };
 
 export const KV = {

@@ -12,10 +12,7 @@ export const UNSUPPORTED: Readonly<Record<string, readonly string[]>> = {
   ],
   'daos_obj.h': ['int daos_obj_query(daos_handle_t a1, struct daos_obj_attr *a2, d_rank_list_t *a3, daos_event_t *ev)'],
   'daos_array.h': ['int daos_array_update_chunk_size(daos_handle_t a1, daos_size_t a2)'],
-  'daos_cont.h': [
-    'int daos_cont_rollback(daos_handle_t a1, daos_epoch_t a2, daos_event_t *ev)',
-    'int daos_cont_subscribe(daos_handle_t a1, daos_epoch_t *a2, daos_event_t *ev)',
-  ],
+  'daos_cont.h': ['int daos_cont_subscribe(daos_handle_t a1, daos_epoch_t *a2, daos_event_t *ev)'],
   'daos_mgmt.h': [
     'int daos_pool_stop_svc(daos_handle_t a1, daos_event_t *ev)',
     'int daos_mgmt_get_bs_state(const char *a1, unsigned char *a2, int *a3, daos_event_t *ev)',

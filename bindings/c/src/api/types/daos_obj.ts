@@ -114,3 +114,19 @@ export const DAOS_OBJ = {
     'struct daos_obj_attr': { size: 16, fields: { oa_rank: ['d_rank_t', 0, 4], oa_oa: ['struct daos_oclass_attr *', 8, 8] } },
   },
 } as const satisfies Types;
+
+export const DAOS_OBJ_LAYOUT = {
+  structs: {
+    'struct daos_shard_loc': { size: 8, fields: { sd_rank: ['uint32_t', 0, 4], sd_tgt_idx: ['uint32_t', 4, 4] } },
+    'struct daos_obj_shard': { size: 4, fields: { os_replica_nr: ['uint32_t', 0, 4], os_shard_loc: ['struct daos_shard_loc []', 4, 0] } },
+    'struct daos_obj_layout': {
+      size: 16,
+      fields: {
+        ol_ver: ['uint32_t', 0, 4],
+        ol_class: ['uint32_t', 4, 4],
+        ol_nr: ['uint32_t', 8, 4],
+        ol_shards: ['struct daos_obj_shard *[]', 16, 0],
+      },
+    },
+  },
+} as const satisfies Types;

@@ -81,6 +81,7 @@ export const CONTAINER_TASKS = {
   daos_cont_update_acl_t: { size: 16, fields: { coh: ['daos_handle_t', 0, 8], acl: ['struct daos_acl *', 8, 8] } },
   daos_cont_delete_acl_t: { size: 24, fields: { coh: ['daos_handle_t', 0, 8], type: ['uint8_t', 8, 1], name: ['d_string_t', 16, 8] } },
   daos_cont_aggregate_t: { size: 16, fields: { coh: ['daos_handle_t', 0, 8], epoch: ['daos_epoch_t', 8, 8] } },
+  daos_cont_rollback_t: { size: 16, fields: { coh: ['daos_handle_t', 0, 8], epoch: ['daos_epoch_t', 8, 8] } },
   daos_cont_list_attr_t: { size: 24, fields: { coh: ['daos_handle_t', 0, 8], buf: ['char *', 8, 8], size: ['size_t *', 16, 8] } },
   daos_cont_get_attr_t: {
     size: 40,

@@ -6,7 +6,7 @@ import { DAOS_ERRNO } from './daos_errno.js';
 import { DAOS_FS, DAOS_FS_SYS } from './daos_fs.js';
 import { DAOS_KV } from './daos_kv.js';
 import { DAOS_MGMT } from './daos_mgmt.js';
-import { DAOS_OBJ } from './daos_obj.js';
+import { DAOS_OBJ, DAOS_OBJ_LAYOUT } from './daos_obj.js';
 import { DAOS_OBJ_CLASS } from './daos_obj_class.js';
 import { DAOS_POOL } from './daos_pool.js';
 import { DAOS_PROP } from './daos_prop.js';
@@ -19,6 +19,7 @@ import { GURT_COMMON, GURT_DEBUG, GURT_DLOG, GURT_HASH, GURT_LIST, GURT_TYPES } 
 
 /** The constants and types of each public header. Their values and layouts are those of DAOS 2.8. */
 export const TYPES: Readonly<Record<string, Types>> = {
+  'daos/object.h': DAOS_OBJ_LAYOUT,
   'daos/tse.h': DAOS_TSE,
   'daos_api.h': DAOS_API,
   'daos_array.h': DAOS_ARRAY,

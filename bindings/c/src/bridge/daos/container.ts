@@ -24,6 +24,7 @@ import { stringBytes, wordBytes } from '../../wire/values.js';
 import { ATTRIBUTE_HANDLERS } from './attributes.js';
 import { returnPermissions } from './permissions.js';
 import { closedOnFailure, countersBytes } from './pool.js';
+import { rollBack } from './rollback.js';
 
 const [SNAPSHOT_CREATE, SNAPSHOT_OIT] = [1, 2];
 /** Programs expect a query of all properties to return DAOS_PROP_CO_NUM entries. */
@@ -71,6 +72,7 @@ export const CONTAINER_HANDLERS: Handlers<typeof CONTAINER> = {
   daos_cont_del_attr: ATTRIBUTE_HANDLERS.remove,
   daos_cont_alloc_oids: async ({ coh, count, first }) => first.set(await coh.allocOids(count)),
   daos_cont_aggregate: ({ coh, epoch }) => coh.aggregate(epoch),
+  daos_cont_rollback: ({ coh, epoch }, { session }) => rollBack(coh, epoch, session.signal),
 
   daos_cont_create_snap: async ({ coh, epoch, name }) => epoch.set(await coh.createSnapshot({ name: name || undefined })),
 
