@@ -1,16 +1,17 @@
 import { DAOS_VERSION, hostActivity, memberStateByName, resolveHosts, systemQuery, type ControlClient } from '@daos/control';
-import type { HostActivityResp_Event } from '@daos/proto/ctl/activity';
+import type { HostActivityResp_Event, HostActivityResp_Ssd } from '@daos/proto/ctl/activity';
 
 import { IO_METRICS, IoMeter } from './io_meter.js';
-import type { ActivityReport, EventReport, RankReport } from './reports.js';
+import type { ActivityReport, EventReport, RankReport, SsdReport } from './reports.js';
 
 /** A server waits 1.5 s for a stalled engine. */
 const HOST_TIMEOUT_MS = 2_500;
 const EVENTS_MAX = 100;
+const ZERO_CELSIUS_KELVINS = 273;
 const NO_RANK = 0xffff_ffff;
 const SEVERITIES: Readonly<Record<number, EventReport['severity']>> = { 1: 'error', 2: 'warning' };
 
-/** The I/O rates and RAS events of all servers. Events stay known after their server has gone. */
+/** The I/O rates, SSDs and RAS events of all servers. Events stay known after their server has gone. */
 export class Activity {
   private readonly meter = new IoMeter();
   private hosts: readonly string[];
@@ -45,6 +46,9 @@ export class Activity {
       versions: [`DAOS ${DAOS_VERSION}`, ...[...builds].sort()].join(' · '),
       samples: this.meter.add(Date.now(), readings),
       events: this.events,
+      ssds: answers
+        .flatMap(({ response }) => response.ssds.flatMap(ssdOf))
+        .sort((a, b) => Number(b.isFailing) - Number(a.isFailing) || a.rank - b.rank),
       failures: errors.entries().map(({ hosts, short }) => `${hosts}: ${short}`),
     };
   }
@@ -55,4 +59,16 @@ function eventOf({ name, event }: HostActivityResp_Event): EventReport[] {
   const { timestamp, severity, msg: message, hostname: host, rank, poolUuid } = event;
   const timeMs = Date.parse(timestamp) || 0;
   return [{ timeMs, name, severity: SEVERITIES[severity] ?? 'notice', message, host, rank: rank === NO_RANK ? undefined : rank, poolUuid }];
+}
+
+function ssdOf({ rank, ctrlr, isFailing }: HostActivityResp_Ssd): SsdReport[] {
+  if (!ctrlr) return [];
+  const { pciAddr: address, model, serial, problem, healthStats: health } = ctrlr;
+  const smart = health && {
+    usedPercent: health.percentageUsed,
+    sparePercent: health.availSpare ?? 0,
+    temperatureCelsius: health.temperature - ZERO_CELSIUS_KELVINS,
+    mediaErrors: Number(health.mediaErrs),
+  };
+  return [{ rank, address, model, serial, isFailing, problem, smart }];
 }

@@ -2,6 +2,7 @@ import {
   RankSet,
   isPoolHealthy,
   isUninitialized,
+  joinedRankProblems,
   leaderQuery,
   memberStateByName,
   poolList,
@@ -122,10 +123,11 @@ function combine(members: readonly SystemMember[], downReplicas: readonly string
   };
   const tolerance = { data: least('data'), poolService: least('poolService'), managementService: least('managementService') };
   // A pool that responds has the most specific advice. One that does not respond waits for its ranks.
+  const ofPools = poolProblems(responding);
   const problems = [
-    ...poolProblems(responding),
+    ...ofPools,
     ...(tolerance.managementService === undefined ? downReplicas.map(replicaProblem) : []),
-    ...rankProblems(ranks.filter(({ rank }) => !silent.has(rank))),
+    ...rankProblems(ranks.filter(({ rank }) => !silent.has(rank))).filter(({ text }) => !ofPools.some((known) => known.text === text)),
     ...poolProblems(pools.filter(({ report }) => report.status === 'unresponsive')),
   ];
   const worst = pools[0]?.report.status ?? 'healthy';
@@ -160,14 +162,12 @@ function replicaProblem(address: string): Problem {
   return { text: `the management service replica at ${address} does not respond`, command: 'systemctl start daos_server' };
 }
 
-/** A rank that an administrator has excluded is no problem. A joined one has a reason only when its disk is full. */
+/** A rank that an administrator has excluded is no problem. A joined one has a reason only when its disk is full or failing. */
 function rankProblems(ranks: readonly RankReport[]): Problem[] {
   const down = new RankSet(ranks.filter(({ state }) => state !== 'Joined' && state !== 'AdminExcluded').map(({ rank }) => rank));
   const text = `rank ${down} is not in service; if it is lost for good: dmg system exclude --ranks=${down}`;
   return [
     ...(down.size > 0 ? [{ text, command: `dmg system start --ranks=${down}` }] : []),
-    ...ranks
-      .filter(({ state, reason }) => state === 'Joined' && reason !== '')
-      .map(({ rank, reason }) => ({ text: `rank ${rank} ${reason}`, command: 'dmg storage query usage' })),
+    ...ranks.flatMap(({ rank, state, reason }) => (state === 'Joined' ? joinedRankProblems(rank, reason) : [])),
   ];
 }

@@ -148,10 +148,31 @@ export interface ActivityReport {
   readonly samples: readonly IoSample[];
   /** Newest first. */
   readonly events: readonly EventReport[];
+  /** Of the servers that responded; those that are failing come first. */
+  readonly ssds: readonly SsdReport[];
   /** Servers that are missing from the newest sample, with the reason. */
   readonly failures: readonly string[];
   /** DAOS's version, and the distinct builds that the responding servers run. */
   readonly versions: string;
+}
+
+export interface SsdReport {
+  readonly rank: number;
+  readonly address: string;
+  readonly model: string;
+  readonly serial: string;
+  readonly isFailing: boolean;
+  /** Why it is failing, or why `smart` is absent. */
+  readonly problem: string | undefined;
+  readonly smart: SmartReport | undefined;
+}
+
+export interface SmartReport {
+  /** Of the rated endurance. */
+  readonly usedPercent: number;
+  readonly sparePercent: number;
+  readonly temperatureCelsius: number;
+  readonly mediaErrors: number;
 }
 
 export interface IoSample {

@@ -52,6 +52,18 @@ it('reports a rank that no pool misses and a full disk, but not a rank that an a
   });
 });
 
+it('lists each failing SSD once, also beside a full disk and without a pool', async () => {
+  const [first, second] = ['warning: SSD a; drain it', 'warning: SSD b; drain it'];
+  const command = 'dmg storage query list-devices --health --rank=2';
+  system.pools = { tank: { health: health(1, [{ text: first, command }]) } };
+  system.members = [{ rank: 2, state: 'joined', info: `has a full disk; ${first}; ${second}` }];
+  expect((await query()).problems).toEqual([
+    { text: first, command, pool: 'tank' },
+    { text: 'rank 2 has a full disk', command: 'dmg storage query usage' },
+    { text: second, command },
+  ]);
+});
+
 it('advises to start the stopped ranks when a pool service does not respond, and claims no tolerance', async () => {
   system.pools = { tank: new Error('no leader'), other: { health: health(2) } };
   system.members = [0, 1].map((rank) => ({ rank, state: 'stopped' }));

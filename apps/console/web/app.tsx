@@ -9,6 +9,7 @@ import { Overview, StatusBanner } from './overview';
 import { Performance } from './performance';
 import { Pools } from './pools';
 import { Ranks } from './ranks';
+import { Ssds } from './ssds';
 import { useClock, useReport } from './use_report';
 import { STATUS } from './widgets';
 
@@ -54,6 +55,7 @@ function Dashboard(session: { readonly token: string; readonly onRefused: () => 
             </div>
           </>
         )}
+        {activity && <Ssds ssds={activity.ssds} />}
         {health && activity && <Events events={activity.events} pools={health.pools} />}
         {activity && <footer className="muted">{activity.versions}</footer>}
       </main>

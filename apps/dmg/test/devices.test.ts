@@ -30,6 +30,40 @@ describe('dmg storage query', () => {
     expect((await dmg({ SmdQuery }, 'storage', 'query', 'list-devices', '-e')).out).toBe(`${BANNER}  No devices found\n`);
   });
 
+  it('shows the SMART log of an SSD in the format of DAOS', async () => {
+    const smart = { temperature: 313, warnTempTime: 90, percentageUsed: 7, availSpare: 5, availSpareThreshold: 10, availSpareWarn: true };
+    const healthStats = { ...smart, timestamp: 1n, powerOnHours: 30n, powerCycles: 4n, mediaErrs: 2n, bioReadErrs: 3 };
+    const SmdQuery = SmdQueryResp.fromPartial({ ranks: [{ rank: 0, devices: [device({ healthStats, problem: 'it is worn' })] }] });
+    const { out } = await dmg({ SmdQuery }, 'storage', 'query', 'list-devices', '-b');
+    expect(out.slice(out.indexOf('Health')).replaceAll('\n      ', '\n')).toBe(`Health Stats:
+  Timestamp:1970-01-01T00:00:01.000+00:00
+  Temperature:313K(39.85C)
+  Temperature Warning Duration:1h30m0s
+  Percentage Used:7%
+  Spare Capacity:5% (threshold 10%)
+  Controller Busy Time:0s
+  Power Cycles:4
+  Power On Duration:30h0m0s
+  Unsafe Shutdowns:0
+  Media Errors:2
+  Read Errors:3
+  Write Errors:0
+  Unmap Errors:0
+  Checksum Errors:0
+  Error Log Entries:0
+Critical Warnings:
+  Temperature: OK
+  Available Spare: WARNING
+  Device Reliability: OK
+  Read Only: OK
+  Volatile Memory Backup: OK
+Problem: it is worn
+
+`);
+    const json = (await dmg({ SmdQuery }, '-j', 'storage', 'query', 'list-devices', '-b')).out;
+    expect(json).toMatch(/"percentage_used": 7,[^]*"avail_spare_warn": true,[^]*"problem": "it is worn"/);
+  });
+
   it('tells in JSON what DAOS tells', async () => {
     const json = JSON.parse((await dmg({ SmdQuery: SmdQueryResp.fromPartial({}) }, '-j', 'storage', 'query', 'list-devices')).out) as {
       response: { host_storage_map: Record<string, object> };

@@ -9,8 +9,8 @@ import { dmg, scratch, setUp, tearDown } from './harness.js';
 
 const RANK_NONE = 0xffff_ffff;
 
-/** A number is the rank of formatted storage; `formatted` has not joined yet. */
-type Disk = number | 'formatted' | 'empty' | 'unreachable';
+/** A number is the rank of formatted storage; `formatted` has not joined yet; `pmem` is empty, beside a free namespace. */
+type Disk = number | 'formatted' | 'empty' | 'pmem' | 'unreachable';
 
 beforeAll(() => {
   setUp();
@@ -27,6 +27,7 @@ async function init(disks: Disk[], members: string[] | undefined, flags = ['--ti
       StorageScan: (_: never, address: string) => {
         const disk = disks[indexOf(address)];
         if (disk === 'unreachable') return clientFaults.faultRefused(address);
+        if (disk === 'pmem') return StorageScanResp.fromPartial({ scm: { namespaces: [{ blockdev: 'pmem0' }] } });
         const [uuid, rank] = typeof disk === 'number' ? [`u${disk}`, disk] : [address, RANK_NONE];
         return StorageScanResp.fromPartial({ scm: { namespaces: disk === 'empty' ? [] : [{ uuid, mount: { rank } }] } });
       },
@@ -53,6 +54,7 @@ async function init(disks: Disk[], members: string[] | undefined, flags = ['--ti
 describe('dmg system init', () => {
   it.each<[string, Disk[], string[] | undefined, number[]]>([
     ['formats all servers of a new system', ['empty', 'empty', 'empty'], undefined, [0, 1, 2]],
+    ['formats servers with free persistent memory', ['pmem', 'pmem', 'pmem'], undefined, [0, 1, 2]],
     ['completes a first format that was interrupted', ['empty', 'formatted', 'empty'], undefined, [0, 2]],
     ['formats a server that is added', [0, 1, 'empty'], ['joined', 'joined'], [2]],
     ['formats a server that is added after a rank has left', [0, 1, 'empty'], ['joined', 'joined', 'adminexcluded'], [2]],

@@ -29,6 +29,7 @@ import type { NotifyReadyReq } from '@daos/proto/srv/srv';
 import type { ServerConfig } from './config/server_config.js';
 import type { ServerContext } from './context.js';
 import { localRankHandler } from './ctl/ranks.js';
+import { listDevices } from './ctl/smd.js';
 import { storageFormat } from './ctl/storage_format.js';
 import { securityModule } from './drpc/security_module.js';
 import { prepareSocketDir } from './drpc/socket_dir.js';
@@ -59,6 +60,8 @@ import { StorageWatch, watched } from './harness/storage_watch.js';
 import { releaseGuardHost } from './release/guard_host.js';
 import { ReleaseGuard } from './release/release_guard.js';
 import { ServerLock } from './server_lock.js';
+import { ssdMetrics } from './ssd/metrics.js';
+import { SsdMonitor } from './ssd/ssd_monitor.js';
 import { Supervisor } from './supervisor.js';
 import { groupUpdateOf } from './system/group_updater.js';
 import { HostCaller } from './system/host_caller.js';
@@ -181,6 +184,13 @@ export class DaosServer {
       harness: this.harness,
       ms: this.ms,
       events: this.events,
+      ssds: new SsdMonitor({
+        engines: this.harness.instances,
+        host: own.address.replace(/^0\.0\.0\.0(?=:)/, options.hostName ?? hostname()),
+        devicesOf: async (instance) => listDevices(instance.requireClient()),
+        publish: (event) => this.events.publish(event),
+        log,
+      }),
       transport: this.transport,
       hosts,
     };
@@ -242,6 +252,7 @@ export class DaosServer {
     for (const instance of this.harness.instances) this.supervisor.started(instance);
     this.harness.start();
     this.storageWatch.start();
+    this.context.ssds.start();
     this.exclusionWatch.start();
     this.releaseGuard.start();
     logExpiry(() => serverCertificates(config.transport), log, this.stopping.signal);
@@ -254,6 +265,7 @@ export class DaosServer {
     this.log.info(`DAOS Control Server (pid ${process.pid}) shutting down`);
     this.supervisor.stop();
     this.storageWatch.stop();
+    this.context.ssds.stop();
     this.replacer.stop();
     void this.exclusionWatch.stop();
     void this.releaseGuard.stop();
@@ -312,7 +324,11 @@ export class DaosServer {
     const scraper = new EngineScraper({
       instances: harness.instances,
       log,
-      own: () => [...expiryMetrics(serverCertificates(config.transport)), ...retiredMetrics(this.ms.localDb?.state)],
+      own: () => [
+        ...expiryMetrics(serverCertificates(config.transport)),
+        ...retiredMetrics(this.ms.localDb?.state),
+        ...ssdMetrics(this.context.ssds.latest()),
+      ],
     });
     try {
       const readiness = () => readinessProblems(this.context, this.client);
@@ -361,6 +377,7 @@ export class DaosServer {
         }
         this.ms.groupUpdater.request();
         this.releaseGuard.engineReady();
+        void this.context.ssds.poll(instance);
         if (this.ms.leads) this.creator.cleanUpAll();
       },
       exited: (instance, exit) => {

@@ -127,6 +127,7 @@ export {
 } from './api/devices.js';
 export { LOG_FUNCTIONS, SERVER_INFOS, SERVER_LOGS, collectLog, type CollectLogParams, type LogFunction } from './api/support.js';
 export { DMG_LOG_FOLDER, HOST_LOG_FOLDERS, archiveCollectedLogs } from './log_archive.js';
+export { SSD_WARNING, joinedRankProblems } from './rank_reason.js';
 export { planServerConfig, type HostOffer, type NetClass, type ServerConfigWishes } from './config/server_config_plan.js';
 export { hostActivity } from './api/activity.js';
 export { cartCtlChange } from './api/cart_ctl.js';

@@ -4,7 +4,7 @@ import { join } from 'node:path';
 import { daosInit, type KvObject } from '@daos/client';
 import { ControlClient, loadControlConfig, smdQuery, systemQuery } from '@daos/control';
 import { until } from '@daos/gurt/testing';
-import { NvmeDevState } from '@daos/proto/ctl/smd';
+import { NvmeDevState, type SmdDevice } from '@daos/proto/ctl/smd';
 
 import { FAST_DETECTION, Runbook, TempSystem } from '../../src/index.js';
 
@@ -47,20 +47,31 @@ describe('the runbook, on three servers', () => {
   const reported = (pattern: RegExp) => until(async () => pattern.test((await temp.dmg(['pool', 'query', 'tank'])).stdout), 300);
   const killServers = () => Promise.all(SERVERS.map((server) => temp.system.killServer(server)));
 
-  async function withStore(container: string, work: (kv: KvObject) => Promise<void>): Promise<void> {
+  async function withStore(container: string, work: (kv: KvObject) => Promise<void>, poolName = 'tank'): Promise<void> {
     const daos = await daosInit({ agentDir: temp.system.agentDir });
     try {
-      const pool = await daos.poolConnect('tank');
+      const pool = await daos.poolConnect(poolName);
       await work(await (await pool.contOpen(container, { mode: 'rw' })).kv('store'));
     } finally {
       await daos.close();
     }
   }
 
-  const expectData = (container = 'home') =>
-    withStore(container, async (kv) => {
-      expect(await Promise.all(KEYS.map((key) => kv.get(key, { encoding: 'utf8' })))).toEqual(KEYS.map(valueOf));
-    });
+  async function device(state: NvmeDevState): Promise<SmdDevice> {
+    const { answers } = await smdQuery(admin, { about: 'devices', rank: 1 });
+    return answers
+      .flatMap(({ response }) => response.ranks.flatMap(({ devices }) => devices))
+      .find(({ ctrlr }) => ctrlr?.devState === state)!;
+  }
+
+  const expectData = (container = 'home', pool = 'tank') =>
+    withStore(
+      container,
+      async (kv) => {
+        expect(await Promise.all(KEYS.map((key) => kv.get(key, { encoding: 'utf8' })))).toEqual(KEYS.map(valueOf));
+      },
+      pool,
+    );
 
   it('finds a stopped rank, and starts it', async () => {
     // The report must not change while it is read: the system keeps the rank, and the pool has finished its rebuild.
@@ -93,12 +104,6 @@ describe('the runbook, on three servers', () => {
   });
 
   it('replaces a faulty device', async () => {
-    const device = async (state: NvmeDevState) => {
-      const { answers } = await smdQuery(admin, { about: 'devices', rank: 1 });
-      return answers
-        .flatMap(({ response }) => response.ranks.flatMap(({ devices }) => devices))
-        .find(({ ctrlr }) => ctrlr?.devState === state)!;
-    };
     const old = await device(NvmeDevState.NORMAL);
     await dmg(`storage set nvme-faulty --host ${words['storage2']} --uuid ${old.uuid} --force`);
     await reported(/disabled=1/);
@@ -107,6 +112,29 @@ describe('the runbook, on three servers', () => {
     const uuids = { OLD: old.uuid, NEW: (await device(NvmeDevState.NEW)).uuid };
     expect(await runbook.follow('A device is faulty', { ...words, ...uuids })).toMatch(/EVICTED.*disabled=0/s);
     expect(await runbook.follow('Data is corrupt')).toContain('inconsistent: 0');
+  });
+
+  it('replaces an SSD that still works, and keeps data without redundancy', async () => {
+    // The container of `tank` needs all three ranks, so that pool cannot be drained.
+    await dmg('pool create --scm-size=64MiB --nvme-size=64MiB single');
+    expect(await temp.daos('container create single home --properties=rd_fac:0'.split(' '))).toMatchObject({ code: 0 });
+    await withStore(
+      'home',
+      async (kv) => {
+        for (const key of KEYS) await kv.put(key, valueOf(key));
+      },
+      'single',
+    );
+    const old = await device(NvmeDevState.NORMAL);
+    const named = { ...words, tank: 'single', '--target-idx=0,1': '--target-idx=0', OLD: old.uuid };
+    await runbook.follow('An SSD is about to fail', named);
+    renameSync(old.ctrlr!.pciAddr, join(temp.work, 'worn-disk'));
+    mkdirSync(old.ctrlr!.pciAddr);
+    await runbook.follow('A device is faulty', { ...named, NEW: (await device(NvmeDevState.NEW)).uuid });
+    await until(async () => /disabled=0.*Rebuild done/s.test((await temp.dmg(['pool', 'query', 'single'])).stdout), 300);
+    await expectData('home', 'single');
+    await dmg('pool destroy --force --recursive single');
+    await reported(/disabled=0.*Data redundancy: normal/s);
   });
 
   it('restores a backup', async () => {

@@ -247,3 +247,23 @@ tests:
         exp_alerts:
           - exp_labels: {severity: warning, instance: a}
             exp_annotations: {summary: 'A certificate of a expires within 30 days. Run: daos_server cert renew'}
+
+  - name: a failing SSD, one whose SMART log cannot be read, and a healthy one
+    interval: 1m
+    input_series:
+      - {series: 'engine_nvme_failing{rank="1", device="0000:81:00.0"}', values: 1x20}
+      - {series: 'engine_nvme_failing{rank="1", device="0000:82:00.0"}', values: 0x20}
+      - {series: 'engine_nvme_smart_unreadable{rank="1", device="0000:82:00.0"}', values: 0x20}
+      - {series: 'engine_nvme_smart_unreadable{rank="2", device="0000:83:00.0"}', values: 1x20}
+    alert_rule_test:
+      - eval_time: 2m
+        alertname: DaosSsdFailing
+        exp_alerts:
+          - exp_labels: {severity: critical, rank: '1', device: '0000:81:00.0'}
+            exp_annotations: {summary: 'SSD 0000:81:00.0 of rank 1 is about to fail. Run: dmg system query --verbose --ranks=1'}
+      - eval_time: 16m
+        alertname: DaosSsdUnmonitored
+        exp_alerts:
+          - exp_labels: {severity: warning, rank: '2', device: '0000:83:00.0'}
+            exp_annotations:
+              summary: 'The SMART log of SSD 0000:83:00.0 cannot be read. Run: dmg storage query list-devices --health --rank=2'

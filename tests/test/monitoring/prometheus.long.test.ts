@@ -68,8 +68,8 @@ describe('the alert rules and the dashboard', () => {
       const exported = new Map((await metricsList({ host: '127.0.0.1', port })).map(({ name, metrics }) => [name, metrics[0]?.labels]));
       return named.filter((name) => {
         const labels = exported.get(name);
-        // It exists only for retired ranks.
-        if (name === 'engine_retired') return false;
+        // They exist only for retired ranks, and for SSDs.
+        if (name === 'engine_retired' || name.startsWith('engine_nvme_')) return false;
         if (name.startsWith('engine_certificate_')) return labels?.['file'] === undefined;
         return labels?.['rank'] === undefined || name.startsWith('engine_pool_') !== 'pool' in labels;
       });

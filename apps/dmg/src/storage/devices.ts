@@ -93,7 +93,7 @@ function deviceText(device: SmdDevice, withHealth: boolean): string {
     `UUID:${uuid} [TrAddr:${ctrlr?.pciAddr ?? ''} NSID:${ctrlrNamespaceId}]\n` +
     `  Roles:${roles} Targets:[${tgtIds.join(' ')}] Rank:${rank} State:${state} LED:${led}\n` +
     (device.problem ? `  Problem: ${device.problem}\n` : '');
-  return withHealth ? `${lines}${indentText(healthText(ctrlr?.healthStats))}\n` : lines;
+  return withHealth ? `${lines}${indentText(healthText(ctrlr))}\n` : lines;
 }
 
 export function deviceJson(device: SmdDevice): object {

@@ -50,6 +50,7 @@ export function controllerJson(controller: NvmeController): Record<string, unkno
     smd_devices: listOrNull(controller.smdDevices, smdDeviceJson),
     dev_state: NvmeDevState[controller.devState] ?? 'UNKNOWN',
     led_state: LedState[controller.ledState] ?? 'NA',
+    ...(controller.problem && { problem: controller.problem }),
   };
 }
 

@@ -100,10 +100,10 @@ function controllersHealth(response: StorageScanResp): string {
   const controllers = response.nvme?.ctrlrs ?? [];
   if (controllers.length === 0) return '  No NVMe devices detected\n';
   const lines = controllers.map((controller) => {
-    const { model, fwRev, socketId, namespaces, healthStats } = controller;
+    const { model, fwRev, socketId, namespaces } = controller;
     const capacity = formatBytes(sum(namespaces.map(({ size }) => size)));
     const summary = `PCI:${addressOf(controller)} Model:${model} FW:${fwRev} Socket:${socketId} Capacity:${capacity}`;
-    return `${summary}\n${indentText(healthText(healthStats))}\n`;
+    return `${summary}\n${indentText(healthText(controller))}\n`;
   });
   return lines.join('');
 }

@@ -61,7 +61,7 @@ async function advance(
   const silent = errors.entries().map(({ hosts, short }) => `${hosts} (${short})`);
   if (silent.length > 0) return silent.join(', ');
   const storage = answers.flatMap(({ host, response }) =>
-    (response.scm?.namespaces ?? []).map(({ uuid, mount }): Storage => ({ host, uuid, rank: mount?.rank ?? RANK_NONE })),
+    (response.scm?.namespaces ?? []).flatMap(({ uuid, mount }): Storage[] => (mount ? [{ host, uuid, rank: mount.rank }] : [])),
   );
   const empty = answers.map(({ host }) => host).filter((host) => !storage.some((one) => one.host === host));
   const twice = storage.find(({ uuid }, index) => uuid !== '' && storage.findIndex((other) => other.uuid === uuid) < index);

@@ -5,17 +5,23 @@ import type { HostActivityReq, HostActivityResp, HostActivityResp_Engine, HostAc
 import type { ServerContext } from '../context.js';
 import { rasEventName } from '../events/ras_event.js';
 import type { EngineInstance } from '../harness/instance.js';
+import { perController, signsOf, statusToWire } from '../ssd/status.js';
 
 /** Shorter than the interval at which the console polls: a stalled engine must not hide the others. */
 const ENGINE_TIMEOUT_MS = 1_500;
 
 /** Recent events, and totals of the named metrics for each engine. Unlike the telemetry port, this is authenticated and always on. */
-export async function hostActivity({ harness, events }: ServerContext, { metrics }: HostActivityReq): Promise<HostActivityResp> {
+export async function hostActivity({ harness, events, ssds }: ServerContext, { metrics }: HostActivityReq): Promise<HostActivityResp> {
   const engines = await Promise.all(harness.instances.map((instance) => engineTotals(instance, metrics)));
   return {
     engines: engines.filter((engine) => engine !== undefined),
     events: events.recent.map((event) => ({ name: rasEventName(event), event })),
     build: buildText(),
+    ssds: ssds
+      .latest()
+      .flatMap(({ rank, statuses }) =>
+        perController(statuses).map((status) => ({ rank, ctrlr: statusToWire(status), isFailing: signsOf(status).length > 0 })),
+      ),
   };
 }
 

@@ -25,6 +25,9 @@ import {
 import type { ServerContext } from '../context.js';
 import { RasId, RasSeverity, RasType, rasEvent } from '../events/ras_event.js';
 import type { EngineClient } from '../harness/engine_client.js';
+import type { EngineInstance } from '../harness/instance.js';
+import { describeDevice, describeDevices, metadataDevices } from '../ssd/devices.js';
+import type { SsdStatus } from '../ssd/status.js';
 import { RANK_NONE } from '../system/member.js';
 
 /** A replacement creates shards and calls the service of each pool. dmg waits for five minutes. */
@@ -33,12 +36,13 @@ const REPLACE_TIMEOUT_MS = 280_000;
 interface RunningEngine {
   readonly rank: number;
   readonly client: EngineClient;
+  readonly instance: EngineInstance;
 }
 
 /** Devices and pools of this host's running engines, as the request chooses them. */
 export async function smdQuery(context: ServerContext, request: SmdQueryReq): Promise<SmdQueryResp> {
   const engines = runningEngines(context).filter(({ rank }) => request.rank === RANK_NONE || request.rank === rank);
-  const ranks = await Promise.all(engines.map((engine) => queryOne(engine, request)));
+  const ranks = await Promise.all(engines.map((engine) => queryOne(context, engine, request)));
   if (request.uuid !== '' && !request.omitDevices && ranks.filter(({ devices }) => devices.length > 0).length > 1) {
     throw new Error(`device ${request.uuid} is on several ranks: specify one`);
   }
@@ -49,21 +53,29 @@ function runningEngines({ harness }: ServerContext): RunningEngine[] {
   harness.requireStarted();
   return harness.instances.flatMap((instance) => {
     const { rank, state } = instance;
-    return state === 'Ready' && rank !== undefined ? [{ rank, client: instance.requireClient() }] : [];
+    return state === 'Ready' && rank !== undefined ? [{ rank, client: instance.requireClient(), instance }] : [];
   });
 }
 
-async function queryOne(engine: RunningEngine, request: SmdQueryReq): Promise<SmdQueryResp_RankResp> {
+async function queryOne({ ssds }: ServerContext, engine: RunningEngine, request: SmdQueryReq): Promise<SmdQueryResp_RankResp> {
   const isWanted = ({ uuid }: { uuid: string }): boolean => request.uuid === '' || request.uuid.toLowerCase() === uuid;
-  const { rank, client } = engine;
-  const devices = request.omitDevices ? [] : (await listDevices(engine)).filter(isWanted);
+  const { rank, client, instance } = engine;
   const { pools } = request.omitPools ? { pools: [] } : await client.call(MgmtMethod.SMD_LIST_POOLS, SmdPoolReq, {}, SmdPoolResp);
-  const told = request.includeBioHealth ? await Promise.all(devices.map((device) => withHealth(client, device))) : devices;
-  return { rank, devices: told, pools: pools.filter(isWanted) };
+  if (request.omitDevices) return { rank, devices: [], pools: pools.filter(isWanted) };
+  const listed = await listDevices(client);
+  const counted = request.includeBioHealth ? await Promise.all(listed.map((device) => withHealth(client, device))) : listed;
+  const statuses = request.includeBioHealth ? await ssds.read(instance) : withoutHealth(engine);
+  const devices = [...describeDevices(counted, statuses), ...metadataDevices(instance, statuses)].filter(isWanted);
+  return { rank, devices, pools: pools.filter(isWanted) };
 }
 
-async function listDevices({ client }: RunningEngine): Promise<SmdDevice[]> {
+/** The data devices as the engine knows them: the address of each is its path. */
+export async function listDevices(client: EngineClient): Promise<SmdDevice[]> {
   return (await client.call(MgmtMethod.SMD_LIST_DEVS, SmdDevReq, {}, SmdDevResp)).devices;
+}
+
+function withoutHealth({ instance }: RunningEngine): SsdStatus[] {
+  return instance.storage.ssds().map((ssd) => ({ ssd }));
 }
 
 /** A device that is not in use yet has no history. */
@@ -119,7 +131,7 @@ async function answer(found: readonly FoundDevice[], run: (found: FoundDevice) =
   const ranks = new Map<number, SmdManageResp_Result[]>();
   for (const each of found) {
     const { status, device } = await run(each);
-    ranks.set(each.rank, [...(ranks.get(each.rank) ?? []), { status, device }]);
+    ranks.set(each.rank, [...(ranks.get(each.rank) ?? []), { status, device: device && describeDevice(device, withoutHealth(each)) }]);
   }
   return { ranks: [...ranks].map(([rank, results]) => ({ rank, results })) };
 }
@@ -127,9 +139,11 @@ async function answer(found: readonly FoundDevice[], run: (found: FoundDevice) =
 /** Devices by UUID or address (a path, for files), separated by commas; all when none is named. Each has to be there. */
 async function findDevices(context: ServerContext, ids: string): Promise<FoundDevice[]> {
   const engines = runningEngines(context);
-  const all = (
-    await Promise.all(engines.map(async (engine) => (await listDevices(engine)).map((device) => ({ ...engine, device }))))
-  ).flat();
+  const devicesOf = async (engine: RunningEngine): Promise<FoundDevice[]> => {
+    const devices = describeDevices(await listDevices(engine.client), withoutHealth(engine));
+    return devices.map((device) => ({ ...engine, device }));
+  };
+  const all = (await Promise.all(engines.map(devicesOf))).flat();
   const wanted = ids
     .split(',')
     .map((id) => id.trim().toLowerCase())
@@ -147,6 +161,12 @@ async function findDevices(context: ServerContext, ids: string): Promise<FoundDe
     ({ device }: FoundDevice): boolean =>
       device.uuid === id || device.ctrlr?.pciAddr.toLowerCase() === id;
   const missing = wanted.filter((id) => !all.some(named(id)));
+  for (const engine of engines) {
+    const { rank, instance } = engine;
+    if (metadataDevices(instance, withoutHealth(engine)).some((device) => missing.some((id) => named(id)({ ...engine, device })))) {
+      fail(`the device holds the metadata of rank ${rank}; to take it out of service, run: dmg system replace --rank=${rank} --with=NEW`);
+    }
+  }
   if (missing.length > 0) fail(`ids requested but not found: [${missing.join(' ')}]`);
   return wanted.length === 0 ? all : all.filter((found) => wanted.some((id) => named(id)(found)));
 }

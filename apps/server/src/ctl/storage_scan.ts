@@ -8,10 +8,13 @@ import { ScmNamespace } from '@daos/proto/ctl/storage_scm';
 import type { ServerContext } from '../context.js';
 import { deviceCapacities, untilDevicesAreKnown } from '../harness/data_capacity.js';
 import type { EngineInstance } from '../harness/instance.js';
+import { pciAddressOfLink } from '../harness/ssd.js';
+import { freeDevices } from '../host/free_devices.js';
+import { statusToWire, type SsdStatus } from '../ssd/status.js';
 import { localUsage } from '../system/capacity.js';
 import { RANK_NONE } from '../system/member.js';
 
-/** Storage of this host: the folders that stand for memory and block devices, with sizes and, when asked for, usage. */
+/** The storage of this host's engines, with sizes and, when asked for, usage and health. Before a format, also the devices that are free. */
 export async function storageScan(context: ServerContext, request: StorageScanReq): Promise<StorageScanResp> {
   const namespaces: ScmNamespace[] = [];
   const ctrlrs: NvmeController[] = [];
@@ -19,17 +22,30 @@ export async function storageScan(context: ServerContext, request: StorageScanRe
   for (const instance of request.scm || request.nvme ? context.harness.instances : []) {
     const isFormatted = instance.storage.formatNeed() === 'none';
     if (request.scm && isFormatted) namespaces.push(await scmNamespace(context, instance, request.scm.usage));
-    if (request.nvme && instance.config.data) {
-      ctrlrs.push(...(await controllers(context, instance, request.nvme.Meta && isFormatted, isFormatted)));
-    }
+    if (!request.nvme) continue;
+    const statuses = request.nvme.Health ? await context.ssds.read(instance) : instance.storage.ssds().map((ssd) => ({ ssd }));
+    const devState = isFormatted ? NvmeDevState.NORMAL : NvmeDevState.NEW;
+    const data = instance.config.data ? await controllers(context, instance, request.nvme.Meta && isFormatted, statuses) : [];
+    const metadata = statuses.filter(({ ssd }) => ssd.path === undefined).map((status) => statusToWire(status));
+    ctrlrs.push(...[...data, ...metadata.filter((one) => !isAmong(data, one))].map((ctrlr) => ({ ...ctrlr, devState })));
+  }
+  if (request.nvme && !request.nvme.Meta && context.harness.instances.every(({ storage }) => storage.formatNeed() !== 'none')) {
+    const free = freeDevices();
+    ctrlrs.push(...free.ssds.filter((one) => !isAmong(ctrlrs, one)));
+    namespaces.push(...free.namespaces);
   }
   const state = { status: ResponseStatus.CTL_SUCCESS, error: '', info: '' };
   return StorageScanResp.fromPartial({
     scm: request.scm && { modules: [], namespaces, state },
     nvme: request.nvme && { ctrlrs, state },
     sysMemInfo: memoryInfo(),
+    freeDevices: request.freeDevices ? freeDevices() : undefined,
     engineFailures: context.harness.instances.flatMap(({ failure }) => failure ?? []),
   });
+}
+
+function isAmong(ctrlrs: readonly NvmeController[], { pciAddr }: NvmeController): boolean {
+  return ctrlrs.some((other) => other.pciAddr === pciAddr);
 }
 
 async function scmNamespace(context: ServerContext, instance: EngineInstance, withUsage: boolean): Promise<ScmNamespace> {
@@ -58,7 +74,7 @@ async function controllers(
   context: ServerContext,
   instance: EngineInstance,
   withUsage: boolean,
-  isFormatted: boolean,
+  statuses: readonly SsdStatus[],
 ): Promise<NvmeController[]> {
   const { config, storage } = instance;
   const usage = withUsage
@@ -85,11 +101,12 @@ async function controllers(
           ctrlrNamespaceId: 1,
         });
       });
+    const status = statuses.find(({ ssd }) => ssd.path === path);
+    const address = pciAddressOfLink(path);
     // A path is no PCI address, and DAOS's tools refuse anything else in its place.
+    const standIn = address === undefined ? { model: config.data?.storageClass ?? '', serial: path } : { pciAddr: address };
     return NvmeController.fromPartial({
-      model: config.data?.storageClass ?? '',
-      serial: path,
-      devState: isFormatted ? NvmeDevState.NORMAL : NvmeDevState.NEW,
+      ...(status ? statusToWire(status) : standIn),
       namespaces: [{ id: 1, size }],
       smdDevices,
     });

@@ -20,6 +20,7 @@ import { ListPoolsReq as MsListPoolsReq, ListPoolsResp as MsListPoolsResp } from
 
 import type { ServerContext } from '../context.js';
 import { msHealth } from '../mgmt/ms_health.js';
+import { systemSsdWarnings } from '../mgmt/ssd_warnings.js';
 import { readProperties } from '../system/properties.js';
 
 const PROXY_TIMEOUT_MS = 60_000;
@@ -44,8 +45,10 @@ export function srvModule(context: ServerContext): DrpcHandler {
         return clusterEvent(context, decode(ClusterEventReq, body));
       case SrvMethod.GET_SYS_PROPS:
         return getProps(context, decode(SystemGetPropReq, body));
-      case SrvMethod.MS_HEALTH:
-        return encodeMessage(MsHealthResp, await msHealth(context));
+      case SrvMethod.MS_HEALTH: {
+        const [health, ssdWarnings] = await Promise.all([msHealth(context), systemSsdWarnings(context)]);
+        return encodeMessage(MsHealthResp, { ...health, ssdWarnings });
+      }
       default:
         throw new DaosError('NOSYS', `server method ${method}`);
     }

@@ -2,7 +2,7 @@ import type { ControlLog } from '@daos/control';
 import { errorMessage } from '@daos/gurt';
 import type { RASEvent } from '@daos/proto/shared/event';
 
-import { formatRasEvent } from './ras_event.js';
+import { RasId, formatRasEvent } from './ras_event.js';
 
 export type EventListener = (event: RASEvent, isForwarded: boolean) => void;
 
@@ -27,8 +27,10 @@ export class EventHub {
 
   /** Logs the event unless another server has done so, and tells the listeners; one that fails does not stop the rest. */
   publish(event: RASEvent, isForwarded = false): void {
-    if (!isForwarded) this.log.info(formatRasEvent(event));
-    if (this.history.push(event) > RECENT_EVENTS_MAX) this.history.shift();
+    if (!this.isRepetition(event)) {
+      if (!isForwarded) this.log.info(formatRasEvent(event));
+      if (this.history.push(event) > RECENT_EVENTS_MAX) this.history.shift();
+    }
     for (const listener of this.listeners) {
       try {
         listener(event, isForwarded);
@@ -36,5 +38,12 @@ export class EventHub {
         this.log.error(`handling of event ${event.id} failed: ${errorMessage(error)}`);
       }
     }
+  }
+
+  /** A warning about an SSD is repeated for the leader until the SSD is replaced, and must not displace other events. */
+  private isRepetition({ id, rank, timestamp, msg }: RASEvent): boolean {
+    return (
+      id === RasId.DEVICE_HEALTH_WARNING && this.history.some((old) => old.rank === rank && old.timestamp === timestamp && old.msg === msg)
+    );
   }
 }

@@ -4,6 +4,7 @@ import type { RASEvent } from '@daos/proto/shared/event';
 import { isAvailable, isLeftOutOfGroup, isLegalTransition } from '../system/member.js';
 import type { ManagementService } from '../system/management_service.js';
 import { excludesDeadRanks } from '../system/properties.js';
+import type { NoteTopic } from '../system/rank_notes.js';
 import type { SystemDb } from '../system/system_db.js';
 import { RasId, RasSeverity } from './ras_event.js';
 
@@ -25,13 +26,13 @@ export async function applyEventOnLeader(event: RASEvent, ms: ManagementService,
       await markMember(event, db, log, 'Stopped');
       break;
     case RasId.STORAGE_FULL:
-      ms.rankNotes.set(event.rank, event.msg);
-      await explain(event.rank, db, event.msg);
-      return;
+      return note(event.rank, 'space', event.msg, ms);
     case RasId.STORAGE_HAS_ROOM:
-      ms.rankNotes.delete(event.rank);
-      await explain(event.rank, db, '');
-      return;
+      return note(event.rank, 'space', '', ms);
+    case RasId.DEVICE_HEALTH_WARNING:
+      return note(event.rank, 'ssd', event.msg, ms);
+    case RasId.DEVICE_HEALTH_CLEARED:
+      return note(event.rank, 'ssd', '', ms);
     case RasId.POOL_REPLICAS_UPDATED:
       await updateReplicas(event, db);
       return;
@@ -63,8 +64,10 @@ async function markMember(event: RASEvent, db: SystemDb, log: ControlLog, state:
 }
 
 /** For the other replicas, too. Where this one's disk is full, it waits for room. */
-async function explain(rank: number, db: SystemDb, info: string): Promise<void> {
-  await db.updateMember(rank, (member) => (isAvailable(member) && member.info !== info ? { info } : undefined));
+async function note(rank: number, topic: NoteTopic, text: string, ms: ManagementService): Promise<void> {
+  ms.rankNotes.set(rank, topic, text);
+  const info = ms.rankNotes.of(rank);
+  await ms.requireLeader().updateMember(rank, (member) => (isAvailable(member) && member.info !== info ? { info } : undefined));
 }
 
 async function updateReplicas(event: RASEvent, db: SystemDb): Promise<void> {

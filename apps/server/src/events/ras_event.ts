@@ -17,6 +17,8 @@ export const RasId = {
   STORAGE_FULL: 1002,
   STORAGE_HAS_ROOM: 1003,
   ENGINE_STOPPED: 1004,
+  DEVICE_HEALTH_WARNING: 1005,
+  DEVICE_HEALTH_CLEARED: 1006,
 } as const;
 
 export const RasType = { ANY: 0, STATE_CHANGE: 1, INFO: 2 } as const;
@@ -61,6 +63,8 @@ const OWN_NAMES: Readonly<Record<number, string>> = {
   1002: 'storage_full',
   1003: 'storage_has_room',
   1004: 'engine_stopped',
+  1005: 'device_health_warning',
+  1006: 'device_health_cleared',
   1010: 'pool_corruption_repaired',
   1011: 'pool_fault_detected',
   1012: 'pool_fault_cleared',

@@ -10,7 +10,7 @@ const PROBE_TIMEOUT_MS = 3000;
 const HELLO = unaryMethod('/RaftTransport/Hello', RaftHello, RaftHello);
 
 /** Probes the voters of the management service; its configured replicas where this server does not know them. It needs no quorum, and this server need not be a replica. */
-export async function msHealth({ ms, config, transport }: ServerContext): Promise<MsHealthResp> {
+export async function msHealth({ ms, config, transport }: ServerContext): Promise<Omit<MsHealthResp, 'ssdWarnings'>> {
   // a caller that names no replica and no database changes nothing at the other end
   const anonymous = RaftHello.fromPartial({ sys: versionedSystemName(config.systemName) });
   const hasDatabase = async (address: string): Promise<boolean> => {

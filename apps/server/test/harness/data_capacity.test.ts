@@ -15,7 +15,14 @@ function server(next: string) {
     ...MEMBER,
     state: 'Starting',
     config: { targets: 2, scm: {}, data: { storageClass: 'file', sizeBytes: BYTES } },
-    storage: { dataFolders: ['/a', '/b'], dataPaths: ['/a', '/b'], blockDevices: [], formatNeed: () => 'none', scmCapacity },
+    storage: {
+      dataFolders: ['/a', '/b'],
+      dataPaths: ['/a', '/b'],
+      blockDevices: [],
+      ssds: () => [],
+      formatNeed: () => 'none',
+      scmCapacity,
+    },
     requireClient: () => ({ call: async () => ({ devices }) }),
     waitState: async (states: string[]): Promise<boolean> => states.includes((instance.state = next)),
   };

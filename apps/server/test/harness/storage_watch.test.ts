@@ -33,8 +33,17 @@ it('a full file system of an engine is told at once, every minute, and when it h
 
 it('a note about a rank that nobody repeats is forgotten', () => {
   const notes = new RankNotes();
-  notes.set(1, 'full', 0);
+  notes.set(1, 'space', 'full', 0);
   expect([notes.of(1, 100_000), notes.of(1, 150_000), notes.of(2, 0)]).toEqual(['full', '', '']);
+});
+
+it('the notes of a rank about space and about SSDs are kept apart', () => {
+  const notes = new RankNotes();
+  notes.set(1, 'ssd', 'worn');
+  notes.set(1, 'space', 'full');
+  expect(notes.of(1)).toBe('full; worn');
+  notes.set(1, 'space', '');
+  expect(notes.of(1)).toBe('worn');
 });
 
 it('room on a file system is found out by writing, and leaves nothing', async () => {

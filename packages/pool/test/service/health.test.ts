@@ -49,6 +49,12 @@ describe('the health of a pool', () => {
     expect(assess({ containers })).toEqual({ degraded: false, failures: [0, 2, 1, 1], commands: [], text: '' });
   });
 
+  it('names the failing SSDs of the ranks that it uses', () => {
+    const ssdWarnings = [1, 3, 7].map((rank) => ({ rank, text: `warning: SSD of rank ${rank}`, command: 'look' }));
+    const health = assess({ map: mapOf(4, EXCLUDE, FINISH_REBUILD), management: { replicas: 3, down: [], ssdWarnings } });
+    expect(health).toMatchObject({ degraded: false, text: 'warning: SSD of rank 1', commands: ['look'] });
+  });
+
   it('names a faulty device until it is replaced, and what forcing it out loses', () => {
     const uuid = uuidGenerate();
     const facts = { containers: [container('copies', 1)], faultyDevices: [{ rank: 3, uuid, targets: [0], reason: 'it stalls' }] };

@@ -183,6 +183,22 @@ groups:
         annotations:
           summary: 'Updates on rank {{ $labels.rank }} take {{ $value | humanizeDuration }} on average. Check its disks and its network.'
 
+  - name: daos-devices
+    rules:
+      - alert: DaosSsdFailing
+        expr: max by (job, rank, device) (engine_nvme_failing) > 0
+        for: 1m
+        labels: {severity: critical}
+        annotations:
+          summary: 'SSD {{ $labels.device }} of rank {{ $labels.rank }} is about to fail. Run: dmg system query --verbose --ranks={{ $labels.rank }}'
+
+      - alert: DaosSsdUnmonitored
+        expr: max by (job, rank, device) (engine_nvme_smart_unreadable) > 0
+        for: 15m
+        labels: {severity: warning}
+        annotations:
+          summary: 'The SMART log of SSD {{ $labels.device }} cannot be read. Run: dmg storage query list-devices --health --rank={{ $labels.rank }}'
+
   - name: daos-security
     rules:
       - alert: DaosCertificateExpiring

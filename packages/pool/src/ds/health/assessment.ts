@@ -32,7 +32,12 @@ export interface HealthFacts extends ToleranceFacts {
   readonly rebuild: PoolRebuildStatus;
   /** Replicas of the management service, and the addresses of those that do not respond; undefined: unknown. */
   readonly management:
-    | { readonly replicas: number; readonly down: readonly string[]; readonly certificateWarnings?: readonly string[] }
+    | {
+        readonly replicas: number;
+        readonly down: readonly string[];
+        readonly certificateWarnings?: readonly string[];
+        readonly ssdWarnings?: readonly (PoolProblem & { readonly rank: number })[];
+      }
     | undefined;
 }
 
@@ -59,6 +64,7 @@ const PROBLEM_FINDERS = [
   idleServiceReplicas,
   shortfalls,
   interruptedRollbacks,
+  failingSsds,
   excludedDevices,
   deviceErrors,
   missedSnapshots,
@@ -91,6 +97,11 @@ function managementProblems({ management }: HealthFacts): PoolProblem[] {
 
 function expiringCertificates({ management }: HealthFacts): PoolProblem[] {
   return (management?.certificateWarnings ?? []).map((text) => ({ text: `warning: ${text}`, command: 'daos_server cert renew' }));
+}
+
+function failingSsds({ management, map }: HealthFacts): PoolProblem[] {
+  const used = (management?.ssdWarnings ?? []).filter(({ rank }) => map.hasTargetInService(rank));
+  return used.slice(0, FAULTS_MAX).map(({ text, command }) => ({ text, command }));
 }
 
 function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {
