@@ -51,7 +51,62 @@ describe('dmg config generate', () => {
     expect((await generate('-c', 'infiniband')).err).toMatch(/no suitable network interface: the hosts have eth0 \(ofi\+tcp\), eth1/);
     expect((await generate('-c', 'token-ring')).err).toMatch(/invalid choice "token-ring"/);
     expect((await generate('-e', '2', '-f', '4000')).err).toMatch(/2 engines need one fabric port each/);
-    expect((await generate('-m', '/x')).err).toMatch(/not supported in this release/);
+    expect((await generate('-m', '/x')).err).toMatch(/needs --use-tmpfs-scm/);
+    expect((await generate('-t', '-m', 'x')).err).toMatch(/needs an absolute path/);
+    expect((await generate('-t', '-s', '-m', '/x')).err).toMatch(/cannot be used with --scm-only/);
+    expect((await generate('-t', '-m', '/x')).err).toMatch(/a free NVMe SSD for each engine: the hosts have 0 for 2/);
+  });
+
+  describe('on hosts with free devices', () => {
+    const address = (slot: number): string => `0000:${80 + slot}:00.0`;
+    const nvme = (slots: number[], ...roles: string[]): object => ({
+      class: 'nvme',
+      bdev_list: slots.map(address),
+      ...(roles.length > 0 && { bdev_roles: roles }),
+    });
+    /** The arguments are the NUMA nodes of the devices. */
+    const host = (ssds: number[], namespaces: number[] = []): StorageScanResp =>
+      StorageScanResp.fromPartial({
+        ...StorageScan,
+        freeDevices: {
+          ssds: ssds.map((socketId, slot) => ({ pciAddr: address(slot), socketId })),
+          namespaces: namespaces.map((numaNode, i) => ({ blockdev: `pmem${i}`, numaNode })),
+        },
+      });
+
+    async function generate(scan: StorageScanResp, ...argv: string[]) {
+      const answer = ({ freeDevices }: { freeDevices?: boolean }): object => (freeDevices ? scan : StorageScan);
+      const { out } = await dmg({ NetworkScan, StorageScan: answer }, '-j', 'config', 'generate', ...argv);
+      return (JSON.parse(out) as { response: { control_metadata?: object; engines: { targets: number; storage: object[] }[] } }).response;
+    }
+
+    it('gives each engine persistent memory and equally many SSDs of its NUMA node', async () => {
+      const { engines } = await generate(host([1, 0, 1, 0, 1], [1, 0]));
+      expect(engines.map(({ targets, storage }) => [targets, ...storage])).toEqual([
+        [4, { class: 'dcpm', scm_mount: '/mnt/daos0', scm_list: ['/dev/pmem1'] }, nvme([1, 3])],
+        [4, { class: 'dcpm', scm_mount: '/mnt/daos1', scm_list: ['/dev/pmem0'] }, nvme([0, 2])],
+      ]);
+    });
+
+    it('shares the SSDs of one node, and uses directories for a tier with too few devices', async () => {
+      expect((await generate(host([0, 0], [0]))).engines).toMatchObject([0, 1].map((i) => ({ storage: [{ class: 'file' }, nvme([i])] })));
+      expect((await generate(host([0]))).engines).toMatchObject([0, 1].map(() => ({ storage: [{ class: 'file' }, { class: 'file' }] })));
+    });
+
+    it.each([
+      [1, [nvme([0], 'wal', 'meta', 'data')]],
+      [5, [nvme([0], 'wal'), nvme([1, 2, 3, 4], 'meta', 'data')]],
+    ])('assigns the roles of DAOS to %i SSDs', async (count, tiers) => {
+      const config = await generate(host(Array<number>(count).fill(0), [0]), '-e', '1', '-t', '-m', '/var/daos');
+      expect(config.control_metadata).toEqual({ path: '/var/daos' });
+      expect(config.engines[0]?.storage).toEqual([{ class: 'ram', scm_mount: '/mnt/daos0' }, ...tiers]);
+    });
+
+    it('names hosts whose devices differ', async () => {
+      const scans = [host([0]), host([])];
+      const { err } = await dmg({ NetworkScan, StorageScan: () => scans.shift()! }, 'config', 'generate', '-l', 'a,b');
+      expect(err).toMatch(/same free devices.*a: 0000:80:00.0; b: none/);
+    });
   });
 });
 

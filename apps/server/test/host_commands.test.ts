@@ -2,11 +2,13 @@ import { mkdirSync, mkdtempSync, readFileSync, readdirSync, rmSync, symlinkSync,
 import { hostname, tmpdir } from 'node:os';
 import { dirname, join } from 'node:path';
 
-import { Sysfs, formatTopology, readTopology } from '@daos/control';
+import { Sysfs, formatTopology, planServerConfig, readTopology, yamlText } from '@daos/control';
 import { runCli, type VerbContext } from '@daos/control/cli';
 
 import { loadServerConfig } from '../src/config/server_config.js';
 import { devicePathOf } from '../src/host/nvme.js';
+import { networkScan } from '../src/ctl/network_scan.js';
+import { freeDevices } from '../src/host/free_devices.js';
 import { runNvmeScan, runScmScan } from '../src/host/scans.js';
 import { PROGRAM } from '../src/program.js';
 
@@ -99,6 +101,30 @@ describe('a host with two NUMA nodes, an SSD and persistent memory', () => {
     scan({ options, io: { print: (text: string) => (out += text) } } as unknown as VerbContext, sys);
     return out.trim().split('\n').at(-1)?.replaceAll(/ +/g, ' ') ?? '';
   }
+
+  it('offers to a configuration only the devices that are free', () => {
+    const free = (...paths: string[]) => freeDevices(new Sysfs(root), (path) => paths.includes(path));
+    expect(free('/dev/nvme0n1')).toMatchObject({ ssds: [{ pciAddr: '0000:81:00.0', socketId: 1, model: 'Fast SSD' }], namespaces: [] });
+    expect(free('/dev/pmem0')).toMatchObject({ ssds: [], namespaces: [{ blockdev: 'pmem0', numaNode: 1 }] });
+  });
+
+  it.each([
+    [{ tmpfs: false }, { scm: { volume: { kind: 'dax', device: '/dev/pmem0' } }, data: { addresses: { length: 6 } } }],
+    [
+      { tmpfs: true, controlMetadataPath: '/var/daos' },
+      { scm: { volume: { device: '0000:80:00.0' } }, data: { addresses: { length: 5 } } },
+    ],
+  ])('loads the configuration that is generated with %j, which uses every SSD', (wishes, engine) => {
+    const ssds = [0, 1, 2, 3, 4, 5].map((slot) => ({ pciAddr: `0000:8${slot}:00.0`, socketId: 0 }));
+    const devices = { ssds, namespaces: [{ blockdev: 'pmem0', numaNode: 0 }] };
+    const offer = { ...networkScan({ provider: 'ofi+tcp', excludeinterfaces: '' }), memoryBytes: 0n, devices };
+    const path = join(dir, 'hardware.yml');
+    writeFileSync(
+      path,
+      yamlText(planServerConfig(offer, { ...wishes, replicas: ['localhost'], engines: 1, scmOnly: false, insecure: true })),
+    );
+    expect(loadServerConfig(path).engines).toMatchObject([engine]);
+  });
 
   it('has each device under its node and bus', () => {
     expect(formatTopology(readTopology(new Sysfs(root)))).toBe(`NUMA Node 0

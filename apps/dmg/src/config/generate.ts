@@ -1,5 +1,6 @@
-import { ContextError, networkScan, storageScan, type ControlClient, type HostOffer } from '@daos/control';
+import { ContextError, networkScan, storageScan, type ControlClient, type HostOffer, type HostResults } from '@daos/control';
 import { generateConfig, jsonText, type VerbContext, type VerbResult } from '@daos/control/cli';
+import type { StorageScanResp } from '@daos/proto/ctl/storage';
 
 import { hostsOption, unwrapSetup, withControl } from '../session.js';
 import { failOnHostErrors, groupHosts, hostsText } from '../storage/host_groups.js';
@@ -12,7 +13,10 @@ export function run(context: VerbContext): Promise<VerbResult> {
 /** What every host has. Throws when they differ, with who differs. */
 async function commonOffer(context: VerbContext, client: ControlClient): Promise<HostOffer> {
   const hosts = hostsOption(context);
-  const [networks, storages] = await Promise.all([networkScan(client, { hosts, provider: 'all' }), storageScan(client, { hosts })]);
+  const [networks, storages] = await Promise.all([
+    networkScan(client, { hosts, provider: 'all' }),
+    storageScan(client, { hosts, freeDevices: true }),
+  ]);
   failOnHostErrors(context, networks.errors, null);
   failOnHostErrors(context, storages.errors, null);
   const groups = groupHosts(networks, ({ interfaces, numacount, corespernuma }) => ({ interfaces, numacount, corespernuma }));
@@ -23,5 +27,25 @@ async function commonOffer(context: VerbContext, client: ControlClient): Promise
     throw new ContextError('hosts must have the same network layout to share a configuration', new Error(sets.join('; ')));
   }
   const memory = storages.answers.map(({ response }) => (response.sysMemInfo?.memTotalKb ?? 0n) * 1024n);
-  return { ...first.value, memoryBytes: memory.reduce((least, bytes) => (bytes < least ? bytes : least)) };
+  return {
+    ...first.value,
+    devices: commonDevices(storages),
+    memoryBytes: memory.reduce((least, bytes) => (bytes < least ? bytes : least)),
+  };
+}
+
+function commonDevices(storages: HostResults<StorageScanResp>): HostOffer['devices'] {
+  const groups = groupHosts(storages, ({ freeDevices }) => ({
+    ssds: (freeDevices?.ssds ?? []).map(({ pciAddr, socketId }) => ({ pciAddr, socketId })),
+    namespaces: (freeDevices?.namespaces ?? []).map(({ blockdev, numaNode }) => ({ blockdev, numaNode })),
+  }));
+  if (groups.length <= 1) return groups[0]?.value;
+  const sets = groups.map(({ hosts, value: { ssds, namespaces } }) => {
+    const names = [...ssds.map(({ pciAddr }) => pciAddr), ...namespaces.map(({ blockdev }) => blockdev)];
+    return `${hostsText(hosts)}: ${names.join(', ') || 'none'}`;
+  });
+  throw new ContextError(
+    'hosts must have the same free devices to share a configuration; choose some with --host-list',
+    new Error(sets.join('; ')),
+  );
 }

@@ -7,6 +7,7 @@ import type { NetworkScanResp } from '@daos/proto/ctl/network';
 
 import { loadServerConfig } from '../config/server_config.js';
 import { networkScan } from '../ctl/network_scan.js';
+import { freeDevices } from './free_devices.js';
 import { nvmeControllers, whyNoNamespace } from './nvme.js';
 import { pmemNamespaces } from './pmem.js';
 
@@ -14,7 +15,11 @@ const HOST = 'localhost';
 
 /** `daos_server config generate`: a configuration for this host, which needs no running server. */
 export function runConfigGenerate(context: VerbContext): Promise<VerbResult> {
-  return generateConfig(context, 'daos_server', async () => ({ ...scanFabric(''), memoryBytes: BigInt(usableMemoryBytes()) }));
+  return generateConfig(context, 'daos_server', async () => ({
+    ...scanFabric(''),
+    memoryBytes: BigInt(usableMemoryBytes()),
+    devices: freeDevices(),
+  }));
 }
 
 /** `daos_server network scan`. */

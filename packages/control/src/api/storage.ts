@@ -22,6 +22,8 @@ export interface StorageScanOptions extends ControlOptions {
   readonly usage?: boolean;
   /** Adds device health. */
   readonly health?: boolean;
+  /** Adds the SSDs and persistent memory namespaces that a configuration may name. */
+  readonly freeDevices?: boolean;
 }
 
 /** Storage hardware (or its file-backed stand-in) of each host. */
@@ -29,6 +31,7 @@ export async function storageScan(client: ControlClient, scan: StorageScanOption
   const message = StorageScanReq.fromPartial({
     nvme: { Health: scan.health ?? false, Meta: scan.usage ?? false, Basic: !scan.health && !scan.usage },
     scm: { usage: scan.usage ?? false },
+    freeDevices: scan.freeDevices,
   });
   return client.callHosts(STORAGE_SCAN, message, scan.hosts, scan);
 }

@@ -32,15 +32,16 @@ export const CONFIG_GENERATE_OPTIONS: readonly CliOption[] = [
   { flags: '-s, --scm-only', description: 'configure only the SCM tier, with no data tier' },
   { flags: '-c, --net-class <class>', description: 'network class: ethernet or infiniband (default: detected)', parse: netClass },
   { flags: '-p, --net-provider <provider>', description: 'fabric provider' },
-  { flags: '-t, --use-tmpfs-scm', description: 'use a RAM disk (tmpfs) for the first tier instead of a directory' },
-  { flags: '-m, --control-metadata-path <dir>', description: 'not supported in this release' },
+  { flags: '-t, --use-tmpfs-scm', description: 'use a RAM disk (tmpfs) for the first tier instead of persistent memory or a directory' },
+  {
+    flags: '-m, --control-metadata-path <dir>',
+    description: 'keep the metadata on SSDs, with this directory as control_metadata; needs --use-tmpfs-scm',
+  },
   { flags: '-f, --fabric-ports <ports>', description: 'first port of each engine', parse: ports },
 ];
 
 /** Prints a `daos_server.yml` for the hardware that `scan` finds. Throws when it cannot satisfy the options. */
 export async function generateConfig({ options, io }: VerbContext, program: string, scan: () => Promise<HostOffer>): Promise<VerbResult> {
-  if (options.controlMetadataPath !== undefined)
-    throw new Error('metadata on block devices (--control-metadata-path) is not supported in this release');
   const { planServerConfig } = await import('../config/server_config_plan.js');
   const { yamlText } = await import('../text/yaml_text.js');
   const config = planServerConfig(await scan(), {
@@ -48,13 +49,14 @@ export async function generateConfig({ options, io }: VerbContext, program: stri
     engines: options.numEngines as number | undefined,
     scmOnly: options.scmOnly === true,
     tmpfs: options.useTmpfsScm === true,
+    controlMetadataPath: options.controlMetadataPath as string | undefined,
     netClass: options.netClass as NetClass | undefined,
     provider: options.netProvider as string | undefined,
     fabricPorts: options.fabricPorts as readonly number[] | undefined,
     insecure: options.insecure === true,
   });
   io.print(
-    `# Made by \`${program} config generate\`. Sizes (GiB) and directories are a starting point: adapt them to your servers' disks.\n`,
+    `# Made by \`${program} config generate\`. Sizes (GiB), directories and devices are a starting point: adapt them to your servers' disks.\n`,
   );
   io.print(yamlText(config));
   return { json: config };

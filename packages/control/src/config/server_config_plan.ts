@@ -1,4 +1,5 @@
 import { HostList } from './host_list.js';
+import { planStorage, type StorageOffer, type StorageWishes } from './storage_plan.js';
 
 /** ARP hardware types of the network classes that can be asked for. */
 const NET_CLASSES = { ethernet: 1, infiniband: 32 } as const;
@@ -7,10 +8,11 @@ const CONTROL_PORT_DEFAULT = 10001;
 const FABRIC_PORT_FIRST = 31_416;
 const FABRIC_PORT_STEP = 1000;
 const TARGETS_MAX = 16;
-/** Sizes to begin with, in GiB; the file says that they are to be adapted. */
-const SCM_GIB = 4;
-const DATA_GIB = 16;
-const STORAGE_DIR = '/var/lib/daos';
+/** The share of an engine's cores that DAOS gives to the targets of SSDs, after it has set two cores aside. */
+const TARGET_CORE_SHARE = 0.8;
+const RESERVED_CORES = 2;
+/** An SSD serves no more. */
+const SSD_TARGETS_MAX = 64;
 const LOG_DIR = '/var/log/daos';
 
 export type NetClass = keyof typeof NET_CLASSES;
@@ -28,17 +30,14 @@ export interface HostOffer {
   readonly numacount: number;
   readonly corespernuma: number;
   readonly memoryBytes: bigint;
+  readonly devices?: StorageOffer | undefined;
 }
 
-export interface ServerConfigWishes {
+export interface ServerConfigWishes extends StorageWishes {
   /** Servers that hold the management service: `host[:port]`, an odd number. */
   readonly replicas: readonly string[];
   /** Default: one for each NUMA node with an interface. */
   readonly engines?: number | undefined;
-  /** No data tier. */
-  readonly scmOnly: boolean;
-  /** The first tier is a RAM disk that is mounted at format. Default: a folder. */
-  readonly tmpfs: boolean;
   readonly netClass?: NetClass | undefined;
   readonly provider?: string | undefined;
   /** First port of each engine. */
@@ -49,7 +48,7 @@ export interface ServerConfigWishes {
 
 /**
  * The content of a `daos_server.yml` for hosts that offer this: interfaces of the NUMA nodes in turn, targets for the
- * cores, storage in folders. Throws when the wishes cannot be met.
+ * cores, storage on the free devices or in directories. Throws when the wishes cannot be met.
  */
 export function planServerConfig(offer: HostOffer, wishes: ServerConfigWishes): Record<string, unknown> {
   const chosen = chooseInterfaces(offer, wishes);
@@ -58,22 +57,25 @@ export function planServerConfig(offer: HostOffer, wishes: ServerConfigWishes): 
   const ports = wishes.fabricPorts ?? Array.from({ length: count }, (_, index) => FABRIC_PORT_FIRST + index * FABRIC_PORT_STEP);
   if (ports.length < count) throw new Error(`${count} engines need one fabric port each, but ${ports.length} were specified`);
   const cores = Math.floor((offer.numacount * offer.corespernuma) / count);
-  // One core is for what an engine does beside its targets, where there is more than one.
-  const targets = Math.min(TARGETS_MAX, Math.max(1, cores - 1));
+  const interfaceOf = (index: number) => chosen[index % chosen.length];
+  const nodes = Array.from({ length: count }, (_, index) => interfaceOf(index)?.numanode ?? 0);
+  const storage = planStorage(nodes, offer.devices, offer.memoryBytes, wishes);
+  const targets = targetCount(cores, storage[0]?.dataSsds ?? 0);
   const { replicas, port } = readReplicas(wishes.replicas);
   return {
     mgmt_svc_replicas: replicas,
     port,
     provider: chosen[0]?.provider,
     control_log_file: `${LOG_DIR}/daos_server.log`,
+    ...(wishes.controlMetadataPath === undefined ? {} : { control_metadata: { path: wishes.controlMetadataPath } }),
     ...(wishes.insecure ? { transport_config: { allow_insecure: true } } : {}),
     engines: ports.slice(0, count).map((fabricPort, index) => ({
       targets,
       nr_xs_helpers: 0,
-      fabric_iface: chosen[index % chosen.length]?.device,
+      fabric_iface: interfaceOf(index)?.device,
       fabric_iface_port: fabricPort,
       log_file: `${LOG_DIR}/daos_engine.${index}.log`,
-      storage: planStorage(offer, wishes, index, count),
+      storage: storage[index]?.tiers,
     })),
   };
 }
@@ -96,19 +98,13 @@ function chooseInterfaces({ interfaces }: HostOffer, { netClass, provider }: Ser
   return [...byNode.values()].sort((a, b) => a.numanode - b.numanode);
 }
 
-function planStorage(offer: HostOffer, { tmpfs, scmOnly }: ServerConfigWishes, index: number, count: number): object[] {
-  const first = tmpfs
-    ? { class: 'ram', scm_mount: `/mnt/daos${index}`, scm_size: ramDiskGib(offer.memoryBytes, count) }
-    : { class: 'file', scm_mount: `${STORAGE_DIR}/engine${index}/scm`, scm_size: SCM_GIB };
-  if (scmOnly) return [first];
-  return [first, { class: 'file', bdev_list: [`${STORAGE_DIR}/engine${index}/data`], bdev_size: DATA_GIB }];
-}
-
-/** Half of the memory for all engines together. */
-function ramDiskGib(memoryBytes: bigint, count: number): number {
-  const gib = Number(memoryBytes / BigInt(2 * count) / 1024n ** 3n);
-  if (gib < SCM_GIB) throw new Error(`not enough memory for ${count} RAM disks of at least ${SCM_GIB} GiB: omit --use-tmpfs-scm`);
-  return gib;
+/** With SSDs, each gets equally many targets if there are enough cores. */
+function targetCount(cores: number, ssds: number): number {
+  // One core is for what an engine does beside its targets, where there is more than one.
+  const available = Math.max(1, cores - 1);
+  if (ssds === 0) return Math.min(TARGETS_MAX, available);
+  const perSsd = Math.floor(Math.min(SSD_TARGETS_MAX, TARGET_CORE_SHARE * (cores - RESERVED_CORES)) / ssds);
+  return perSsd > 0 ? perSsd * ssds : Math.min(ssds, available);
 }
 
 /** All servers of a system use one control port, so the replicas have to name the same, or none. */
