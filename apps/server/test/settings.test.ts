@@ -60,6 +60,8 @@ const TESTS: SettingsAudit['tests'] = {
   'control_metadata.device': 'apps/server: has its metadata below control_metadata',
   helper_log_file: 'tests: formats and mounts for a server without privileges',
   bdev_exclude: 'apps/server: refuses %s with fault %i',
+  bypass_health_chk: 'apps/server: reads the SSDs of an engine with bypass_health_chk only on request, and reports nothing',
+  'engines[].bypass_health_chk': 'apps/server: reads the SSDs of an engine with bypass_health_chk only on request, and reports nothing',
   mirror_services: ['apps/server: has two replicas only with mirror_services', 'packages/pool: are on both ranks of a mirror'],
   single_file_system: 'tests: with single_file_system grows beyond',
   disable_engine_auto_restart: 'apps/server: with disable_engine_auto_restart',

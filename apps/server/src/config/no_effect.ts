@@ -12,7 +12,6 @@ const FABRIC: NoEffectKeys = {
   disable_srx: { reason: 'no provider uses shared receive contexts' },
   fabric_auth_key: { reason: 'no provider uses it; transport_config.secure_fabric authenticates the connections of ofi+tcp' },
   secondary_provider_endpoints: { reason: 'there are no secondary providers' },
-  bypass_health_chk: { reason: 'engines do not poll the health of devices' },
 };
 
 /** Keys of `daos_server.yml` that are accepted so that files written for DAOS load, and change nothing. */
