@@ -47,7 +47,7 @@ export class DiskServers {
   private readonly runs = new Map<number, Run>();
   private readonly retries = new Map<number, { readonly atMs: number; readonly pauseMs: number }>();
   /** Disks that the servers cannot use. They are tried again at the next start. */
-  readonly refused = new Set<number>();
+  private readonly refused = new Set<number>();
   /** Storage that was created later is a copy, which may still be incomplete. */
   private readonly seenMs = new Map<number, number>();
   private readonly openedMs = Date.now();

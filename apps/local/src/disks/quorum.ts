@@ -17,6 +17,7 @@ import type { Member } from './label.js';
 import { resumedWithout } from './membership.js';
 import { ENDANGERED, RESUME_NAME } from './probe.js';
 import { QUERY, Ranks } from './ranks.js';
+import { lookAt } from './report.js';
 import { inDiskTerms, listOf, resumeCommand } from './wording.js';
 
 /** A start with all disks asks only if it is slower than this. */
@@ -142,13 +143,15 @@ export class Quorum {
     throw new Error(`${text}; nothing was formatted. Mount what is missing, and start again${remedy}`);
   }
 
-  private record(text: string, next: string | undefined): Promise<void> {
+  private async record(text: string, next: string | undefined): Promise<void> {
     const { set } = this;
+    // `status` compares these with what it finds, and only the servers know of some problems, such as an engine that does not start.
+    const out = [...set.problems.keys()].sort((a, b) => a - b);
+    const seen = await Promise.all(out.map((slot) => lookAt(set, slot)));
     set.verdict = {
       text,
       next: next ?? `daos_local status --dir ${shellWord(set.dir)}  # after mounting the missing disks`,
-      // `status` cannot tell a refused disk from an intact one.
-      out: [...set.problems.keys()].filter((slot) => !this.servers.refused.has(slot)).sort((a, b) => a - b),
+      out: out.filter((_, index) => seen[index]?.problem !== undefined),
     };
     return set.save();
   }

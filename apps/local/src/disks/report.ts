@@ -76,10 +76,8 @@ export async function diskReport(
   const all = await Promise.all(
     slotsOf(record.membership).map(async (slot): Promise<DiskFacts> => {
       const [path, member, outage] = [nameOf(record, slot), record.membership.members[slot] as Member, record.outages?.[slot]];
-      const found = record.places[slot] ? await probe(path, PROBE_TIMEOUT_MS) : undefined;
-      // A stopped system records neither a failure nor a repair.
-      const known = running || !found?.label ? outage : await writeProblem(path, PROBE_TIMEOUT_MS);
-      const problem = problemOf(record.membership, member, found) ?? known ?? faulty?.get(member.rank ?? -1);
+      const { found, problem: seen } = await lookAt(record, slot, running ? { outage } : undefined);
+      const problem = seen ?? faulty?.get(member.rank ?? -1);
       const successor = successorOf(record.membership, slot);
       return {
         ...{ slot, path, isReusable: problem !== undefined && (await isReusable(record, slot, found)) },
@@ -124,6 +122,19 @@ export async function diskReport(
     }),
     ...(notes.length > 0 && { notes: notes.map((text) => inDiskTerms(text, record)) }),
   };
+}
+
+/** The problem of a disk that shows without its server. A running system knows its `outage`; a stopped one records no failure or repair. */
+export async function lookAt(
+  record: Pick<DiskRecord, 'membership' | 'places'>,
+  slot: number,
+  running?: { readonly outage: string | undefined },
+): Promise<{ found: Probe | undefined; problem: string | undefined }> {
+  const path = record.places[slot]?.path;
+  const found = path === undefined ? undefined : await probe(path, PROBE_TIMEOUT_MS);
+  const problem = problemOf(record.membership, record.membership.members[slot] as Member, found);
+  if (problem !== undefined || !found) return { found, problem };
+  return { found, problem: running ? running.outage : await writeProblem(found.path, PROBE_TIMEOUT_MS) };
 }
 
 /** Throws unless all disks are in use: one that is out would return with its former size. */
