@@ -1,4 +1,4 @@
-import { RawDevice, contentOf, withDevice } from '@daos/bio/internal';
+import { RawDevice, withDevice } from '@daos/bio/internal';
 import { DaosError } from '@daos/common';
 import { Sysfs } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
@@ -6,7 +6,7 @@ import { z } from 'zod';
 
 import { askConsent } from '../consent.js';
 import { requireRoot } from '../privileged/client.js';
-import { isOwnFileSystem } from '../privileged/volumes.js';
+import { occupantOf } from '../privileged/device_content.js';
 import { runTool } from './run_tool.js';
 import { checkConfig, runScmScan } from './scans.js';
 
@@ -51,7 +51,7 @@ export async function runScmPrepare(context: VerbContext): Promise<VerbResult> {
   return runScmScan({ ...context, options: { socket: context.options['socket'] } });
 }
 
-/** `daos_server scm reset`. It destroys nothing if a namespace is in use, or may hold data of another program. */
+/** `daos_server scm reset`. It destroys nothing if a namespace is in use, or may hold anything but a metadata tier. */
 export async function runScmReset(context: VerbContext): Promise<VerbResult> {
   const namespaces = (await regionsOf(context, 'scm reset')).flatMap((region) => region.namespaces);
   if (namespaces.length === 0) {
@@ -66,13 +66,13 @@ export async function runScmReset(context: VerbContext): Promise<VerbResult> {
   return undefined;
 }
 
-async function checkDispensable({ dev, mode, blockdev }: z.infer<typeof namespaceSchema>): Promise<void> {
+export async function checkDispensable({ dev, mode, blockdev }: z.infer<typeof namespaceSchema>): Promise<void> {
   const refusal = (why: string, erase: string): DaosError =>
     new DaosError('EXIST', `nothing was destroyed, because ${why}: give up its data with "${erase}", or select another with --socket`);
   if (blockdev === undefined) throw refusal(`${dev} has the mode ${mode}`, `ndctl destroy-namespace --force ${dev}`);
   const path = `/dev/${blockdev}`;
-  const content = await withDevice(RawDevice.open(path, { isExclusive: true }), () => contentOf(path));
-  if (content && !isOwnFileSystem(content)) throw refusal(`${path} holds ${content.description}`, `wipefs --all ${path}`);
+  const occupant = await withDevice(RawDevice.open(path, { isExclusive: true }), occupantOf);
+  if (occupant && occupant.kind !== 'metadata') throw refusal(`${path} holds ${occupant.description}`, occupant.eraseCommand);
 }
 
 async function regionsOf(context: VerbContext, command: string, sys = new Sysfs()): Promise<Region[]> {

@@ -3,11 +3,12 @@ import { chown, open, writeFile } from 'node:fs/promises';
 import { basename } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
 
-import { RawDevice, contentOf, withDevice } from '@daos/bio/internal';
+import { RawDevice, withDevice } from '@daos/bio/internal';
 import { DaosError } from '@daos/common';
 
 import { KERNEL_DRIVER, controllerAt, controllerOf, devicePathOf, requireController } from '../host/nvme.js';
 import { runTool } from '../host/run_tool.js';
+import { occupantOf } from './device_content.js';
 import { checkOnlyRootCanRedirect } from './trusted_path.js';
 
 const PCI_BUS = '/sys/bus/pci';
@@ -20,19 +21,14 @@ const SCAN_POLL_MS = 100;
 export async function handOver(device: string, owner: number): Promise<void> {
   const path = devicePathOf(device);
   checkOnlyRootCanRedirect(path);
-  const label = await withDevice(RawDevice.open(path), (raw) => raw.readLabel().catch(() => undefined));
+  const occupant = await withDevice(RawDevice.open(path), occupantOf);
+  if (occupant && occupant.kind !== 'data') {
+    const name = device === path ? path : `${device} (${path})`;
+    const remedy = `correct bdev_list, or give up its data with "${occupant.eraseCommand}"`;
+    throw new DaosError('EXIST', `${name} holds ${occupant.description}: ${remedy}`);
+  }
   // a running engine holds its devices exclusively
-  await withDevice(RawDevice.open(path, { isExclusive: !label }), async () => {
-    const content = await contentOf(path);
-    if (content) {
-      const name = device === path ? path : `${device} (${path})`;
-      throw new DaosError(
-        'EXIST',
-        `${name} holds ${content.description}: correct bdev_list, or give up its data with "wipefs --all ${path}"`,
-      );
-    }
-    await chown(path, owner, -1);
-  });
+  await withDevice(RawDevice.open(path, { isExclusive: !occupant }), () => chown(path, owner, -1));
 }
 
 /** Takes an SSD from a driver for user space, such as SPDK's `vfio-pci`, unless a process uses it. */

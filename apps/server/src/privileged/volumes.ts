@@ -1,7 +1,7 @@
 import { existsSync, readdirSync, realpathSync } from 'node:fs';
 import { chmod, chown, mkdir } from 'node:fs/promises';
 
-import { RawDevice, contentOf, eraseLabelsCommand, withDevice, type DeviceContent } from '@daos/bio/internal';
+import { RawDevice, contentOf, withDevice } from '@daos/bio/internal';
 import { DaosError } from '@daos/common';
 import { mountTable, visibleAt, type MountEntry } from '@daos/native';
 
@@ -9,10 +9,9 @@ import type { Volume } from '../config/tiers.js';
 import { deviceNumberOf, supportsDax } from '../host/block_device.js';
 import { devicePathOf } from '../host/nvme.js';
 import { runTool } from '../host/run_tool.js';
+import { FILE_SYSTEM_LABEL, isOwnFileSystem, occupantOf } from './device_content.js';
 import { checkOnlyRootCanRedirect } from './trusted_path.js';
 
-/** Marks the file systems that a format has made. Those of the C DAOS have the label `daos`, and so are foreign. */
-const LABEL = 'daos_metadata';
 const MOUNT_OPTIONS = 'nosuid,nodev,noatime';
 
 type DeviceVolume = Exclude<Volume, { kind: 'ram' }>;
@@ -28,10 +27,6 @@ export function isMounted(volume: Volume): boolean {
   if (!entry || volume.kind === 'ram') return entry !== undefined;
   if (entry.device === deviceNumberOf(devicePathOf(volume.device))) return true;
   throw new DaosError('BUSY', `${entry.source} is mounted at ${volume.mount} instead of ${volume.device}: unmount it, or use class file`);
-}
-
-export function isOwnFileSystem(content: DeviceContent | undefined): boolean {
-  return content?.type === 'ext4' && content.label === LABEL;
 }
 
 export function mountAt(path: string): MountEntry | undefined {
@@ -64,7 +59,7 @@ export async function mountVolume(volume: Volume, { mayFormat, owner }: MountOpt
   if (owner !== undefined) checkOnlyRootCanRedirect(path);
   if (await isBlank(path, volume)) {
     if (!mayFormat) return;
-    await runTool('mkfs.ext4', ['-q', '-L', LABEL, '-b', '4096', '-m', '0', path]);
+    await runTool('mkfs.ext4', ['-q', '-L', FILE_SYSTEM_LABEL, '-b', '4096', '-m', '0', path]);
   }
   await mkdir(mount, { recursive: true, mode: 0o755 });
   await runTool('mount', ['-t', 'ext4', '-o', `${MOUNT_OPTIONS}${volume.kind === 'dax' ? ',dax=always' : ''}`, path, mount]);
@@ -72,7 +67,7 @@ export async function mountVolume(volume: Volume, { mayFormat, owner }: MountOpt
 }
 
 /** False if it has our file system. Throws if it is in use, or holds anything else. */
-async function isBlank(path: string, { kind, device }: DeviceVolume): Promise<boolean> {
+async function isBlank(path: string, { kind, device, mount }: DeviceVolume): Promise<boolean> {
   if (deviceNumberOf(path) === undefined) {
     const remedy = kind === 'dax' ? 'create the namespace with "sudo daos_server scm prepare", or correct scm_list' : 'correct its name';
     throw new DaosError('NONEXIST', `there is no block device ${path}: ${remedy}`);
@@ -80,19 +75,12 @@ async function isBlank(path: string, { kind, device }: DeviceVolume): Promise<bo
   if (kind === 'dax' && !supportsDax(path)) {
     throw new DaosError('NOTSUPPORTED', `${path} does not support DAX: class dcpm needs persistent memory in the mode fsdax`);
   }
+  const occupant = await withDevice(RawDevice.open(path, { isExclusive: true }), occupantOf);
+  if (!occupant || occupant.kind === 'metadata') return !occupant;
   const name = device === path ? path : `${device} (${path})`;
-  const refusal = (what: string, erase: string): DaosError =>
-    new DaosError('EXIST', `${name} holds ${what}: correct the configuration, or give up its data with "${erase}"`);
-  return withDevice(RawDevice.open(path, { isExclusive: true }), async (raw) => {
-    const content = await contentOf(path);
-    if (isOwnFileSystem(content)) return false;
-    if (content) throw refusal(content.description, `wipefs --all ${path}`);
-    const label = await raw.readLabel().catch((error: unknown) => {
-      throw error instanceof DaosError && error.der.startsWith('DF_') ? refusal(`data (${error.detail})`, eraseLabelsCommand(path)) : error;
-    });
-    if (label) throw refusal(`the data tier of engine ${label.engine}`, eraseLabelsCommand(path));
-    return true;
-  });
+  const own = occupant.kind === 'foreign' ? `mount it at ${mount} if you have made it for this engine, ` : '';
+  const remedy = `${own}correct the configuration, or give up its data with "${occupant.eraseCommand}"`;
+  throw new DaosError('EXIST', `${name} holds ${occupant.description}: ${remedy}`);
 }
 
 /** A file system that an administrator has made and mounted keeps its owner. */
