@@ -22,7 +22,13 @@ const RAMDISK_GIB_MIN = 4;
 /** A file system that a format makes. That of a `device`, which is a path or a PCI address, is mounted again at each start. */
 export type Volume =
   | { readonly kind: 'ram'; readonly mount: string; readonly sizeBytes: bigint }
-  | { readonly kind: 'disk' | 'dax'; readonly mount: string; readonly device: string };
+  | {
+      readonly kind: 'disk' | 'dax';
+      readonly mount: string;
+      readonly device: string;
+      /** The engine's other devices without data. Another order of the configuration would have put the file system on one of them. */
+      readonly unusedDevices?: readonly string[];
+    };
 
 /** Tier 0: metadata and small values. */
 export interface ScmTier {
@@ -125,7 +131,8 @@ function durableScm(file: ServerFile, engine: number, ram: ScmTier, dedicated: r
     return placed(resolve(path, 'daos_control', `engine${engine}`), volume, [key(0, 'scm_mount')]);
   }
   if (holder?.section.class === 'file') return placed(entry, undefined, ['control_metadata', key(0, 'scm_mount')]);
-  return placed(ram.mount, { kind: 'disk', mount: ram.mount, device: entry }, ['control_metadata']);
+  const unusedDevices = dedicated.flatMap(({ entries }) => entries).filter((other) => other !== entry);
+  return placed(ram.mount, { kind: 'disk', mount: ram.mount, device: entry, unusedDevices }, ['control_metadata']);
 }
 
 function completeScm(tier: StorageTier, bad: Complain): ScmTier {

@@ -58,6 +58,7 @@ export async function mountVolume(volume: Volume, { mayFormat, owner }: MountOpt
   const path = devicePathOf(volume.device);
   if (owner !== undefined) checkOnlyRootCanRedirect(path);
   if (await isBlank(path, volume)) {
+    await checkNotMoved(volume);
     if (!mayFormat) return;
     await runTool('mkfs.ext4', ['-q', '-L', FILE_SYSTEM_LABEL, '-b', '4096', '-m', '0', path]);
   }
@@ -81,6 +82,18 @@ async function isBlank(path: string, { kind, device, mount }: DeviceVolume): Pro
   const own = occupant.kind === 'foreign' ? `mount it at ${mount} if you have made it for this engine, ` : '';
   const remedy = `${own}correct the configuration, or give up its data with "${occupant.eraseCommand}"`;
   throw new DaosError('EXIST', `${name} holds ${occupant.description}: ${remedy}`);
+}
+
+/** Unused devices may be missing, or bound to another driver. */
+async function checkNotMoved({ device, unusedDevices = [] }: DeviceVolume): Promise<void> {
+  for (const other of unusedDevices) {
+    const path = await Promise.resolve(other)
+      .then(devicePathOf)
+      .catch(() => undefined);
+    if (path === undefined || !isOwnFileSystem(await contentOf(path).catch(() => undefined))) continue;
+    const remedy = `list it first, in place of ${device}, and restart daos_server, or give up its data with "wipefs --all ${path}"`;
+    throw new DaosError('EXIST', `${device} is blank, but ${other} holds a metadata tier: ${remedy}`);
+  }
 }
 
 /** A file system that an administrator has made and mounted keeps its owner. */
