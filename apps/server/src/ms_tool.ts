@@ -1,11 +1,12 @@
 import { existsSync, mkdirSync } from 'node:fs';
-import { join } from 'node:path';
 
 import { NotReplicaError, formatEntity } from '@daos/control';
 import type { VerbContext, VerbResult } from '@daos/control/cli';
 
 import { loadServerConfig } from './config/server_config.js';
 import { askConsent } from './consent.js';
+import { EngineStorage } from './harness/storage.js';
+import { findDbDirectory } from './replica/db_directory.js';
 import {
   backUpReplica,
   createCheckedReplica,
@@ -89,10 +90,10 @@ async function localReplica(context: VerbContext): Promise<LocalReplica> {
   const config = loadServerConfig(findConfig(typeof given === 'string' ? given : undefined));
   const mayVote = config.voterTarget !== undefined;
   const own = await findOwnAddress(config.listenHost, config.port, config.replicas, { mayVote });
-  const [engine] = config.engines;
-  if ((own.replica === undefined && !mayVote) || !engine) throw new NotReplicaError(config.replicas);
+  const [first, ...others] = config.engines.map((engine) => new EngineStorage(engine));
+  if ((own.replica === undefined && !mayVote) || !first) throw new NotReplicaError(config.replicas);
   return {
-    folder: join(engine.scm.mount, 'control_raft'),
+    folder: await findDbDirectory(first, others),
     address: own.address,
     others: config.replicas.filter((replica) => replica !== own.replica),
     socketDir: config.socketDir,

@@ -57,6 +57,7 @@ import { PoolCreator } from './mgmt/pools/create.js';
 import { DestroyedPools } from './mgmt/pools/destroyed.js';
 import { Replacer } from './mgmt/replace/replacer.js';
 import { StorageWatch, watched } from './harness/storage_watch.js';
+import { findDbDirectory } from './replica/db_directory.js';
 import { releaseGuardHost } from './release/guard_host.js';
 import { ReleaseGuard } from './release/release_guard.js';
 import { ServerLock } from './server_lock.js';
@@ -363,7 +364,8 @@ export class DaosServer {
         if (instance.index === 0) await this.ms.close();
       },
       storageReady: async (instance) => {
-        if (instance.index === 0) await this.ms.openDb(join(instance.storage.mount, 'control_raft'));
+        const others = this.harness.instances.slice(1).map(({ storage }) => storage);
+        if (instance.index === 0) await this.ms.openDb(await findDbDirectory(instance.storage, others));
       },
       join: (instance, notify, superblock, signal, replace) => this.join(instance, notify, superblock, signal, replace),
       provideGroup: async (instance) => {

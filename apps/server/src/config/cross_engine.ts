@@ -10,7 +10,7 @@ import {
   faultTargetCounts,
 } from './config_faults.js';
 import { SYSTEM_TAGS, type EngineConfig } from './engine_config.js';
-import { blockDevicesOf } from './tiers.js';
+import { blockDevicesOf, volumeDeviceOf } from './tiers.js';
 
 /** Rules that hold between the engines of one server; the first violation is thrown, with the engines' indices. */
 export function checkEnginesTogether(engines: readonly EngineConfig[]): void {
@@ -21,7 +21,7 @@ export function checkEnginesTogether(engines: readonly EngineConfig[]): void {
     if (engines.some(({ data }) => data?.devices.includes(engine.scm.mount))) {
       throw faultInsufficient(`${engine.scm.mount} is both scm_mount and in bdev_list: each tier needs a directory of its own`);
     }
-    const device = volumeDevice(engine);
+    const device = volumeDeviceOf(engine.scm);
     if (device !== undefined && engines.some(({ data }) => blockDevicesOf(data).includes(device))) {
       throw faultInsufficient(`${device} holds the metadata tier of engine ${index}, and is in the bdev_list of a data tier too`);
     }
@@ -39,18 +39,14 @@ function checkPair(engine: EngineConfig, seen: EngineConfig): void {
     throw faultDuplicateLogFile(engine.index, seen.index);
   }
   if (engine.scm.mount === seen.scm.mount) throw faultDuplicateMount(engine.index, seen.index);
-  const device = volumeDevice(engine);
-  if (device !== undefined && device === volumeDevice(seen) && engine.scm.volume?.mount !== seen.scm.volume?.mount) {
+  const device = volumeDeviceOf(engine.scm);
+  if (device !== undefined && device === volumeDeviceOf(seen.scm) && engine.scm.volume?.mount !== seen.scm.volume?.mount) {
     throw faultDuplicateScmDevice(engine.index, seen.index);
   }
   const seenDevices = new Set(seen.data?.addresses ?? seen.data?.devices);
   if ((engine.data?.addresses ?? engine.data?.devices)?.some((entry) => seenDevices.has(entry))) {
     throw faultOverlappingDevices(engine.index, seen.index);
   }
-}
-
-function volumeDevice({ scm: { volume } }: EngineConfig): string | undefined {
-  return volume?.kind === 'ram' ? undefined : volume?.device;
 }
 
 /** Every tag of an engine listens on a port of its own, counted up from `fabric_iface_port`. */

@@ -196,6 +196,11 @@ export function blockDevicesOf(data: DataTier | undefined): readonly string[] {
   return data?.storageClass === 'kdev' ? (data.addresses ?? data.devices) : [];
 }
 
+/** The block device of a metadata tier, as the configuration names it. */
+export function volumeDeviceOf({ volume }: ScmTier): string | undefined {
+  return volume?.kind === 'ram' ? undefined : volume?.device;
+}
+
 function gibToBytes(gib: number): bigint {
   return BigInt(Math.floor(gib * GIB));
 }

@@ -7,7 +7,7 @@ import { fileSystemSpace } from '@daos/gurt';
 import { replaceReserved } from '@daos/native/internal';
 
 import type { EngineConfig } from '../config/engine_config.js';
-import { blockDevicesOf, type DataTier } from '../config/tiers.js';
+import { blockDevicesOf, volumeDeviceOf, type DataTier } from '../config/tiers.js';
 import { faultStorageAlreadyFormatted } from '../faults.js';
 import { controllerOf } from '../host/nvme.js';
 import { privileged } from '../privileged/client.js';
@@ -74,6 +74,16 @@ export class EngineStorage {
   }
   get dataConfigPath(): string {
     return join(this.mount, 'daos_nvme.conf');
+  }
+
+  /** As the configuration names it; undefined for a directory or a RAM disk. */
+  get metadataDevice(): string | undefined {
+    return volumeDeviceOf(this.config.scm);
+  }
+  /** Whether the file system of the metadata tier is still to be made or mounted. */
+  get lacksVolume(): boolean {
+    const { volume } = this.config.scm;
+    return volume !== undefined && !mountAt(volume.mount);
   }
 
   /** For an administrator who is about to format. */
@@ -231,16 +241,9 @@ export class EngineStorage {
     return [...this.directories, ...this.blockDevices];
   }
 
-  /** Whether the file system of the metadata tier is still to be made or mounted. */
-  private get lacksVolume(): boolean {
-    const { volume } = this.config.scm;
-    return volume !== undefined && !mountAt(volume.mount);
-  }
-
   /** The block devices as the configuration names them: those of the data tier in their order, then that of the metadata tier. */
   private get deviceNames(): string[] {
-    const { scm, data } = this.config;
-    return [...blockDevicesOf(data), ...(scm.volume && scm.volume.kind !== 'ram' ? [scm.volume.device] : [])];
+    return [...blockDevicesOf(this.config.data), this.metadataDevice].filter((device) => device !== undefined);
   }
 
   private tierDevice(path: string): TierDevice {

@@ -1,7 +1,7 @@
 import { DaosError } from '@daos/common';
 import { Semaphore } from '@daos/gurt';
 
-import { blockDevicesOf, type Tiers, type Volume } from '../config/tiers.js';
+import { blockDevicesOf, volumeDeviceOf, type Tiers } from '../config/tiers.js';
 import { bindToKernel, handOver, readSmartLog } from './devices.js';
 import type { PrivilegedRequest } from './requests.js';
 import { mountVolume } from './volumes.js';
@@ -21,7 +21,7 @@ export interface Permits {
 export async function carryOut(request: PrivilegedRequest, { storage, owner }: Permits): Promise<Uint8Array> {
   const volumes = storage.flatMap(({ scm }) => scm.volume ?? []);
   const dataDevices = storage.flatMap(({ data }) => blockDevicesOf(data));
-  const devices = [...dataDevices, ...volumes.flatMap(deviceOf)];
+  const devices = [...dataDevices, ...storage.flatMap(({ scm }) => volumeDeviceOf(scm) ?? [])];
   switch (request.op) {
     case 'mount':
     case 'format': {
@@ -39,10 +39,6 @@ export async function carryOut(request: PrivilegedRequest, { storage, owner }: P
       if (!devices.includes(request.device)) throw notListed(request.device, 'a device');
       return readSmartLog(request.device);
   }
-}
-
-function deviceOf(volume: Volume): string[] {
-  return volume.kind === 'ram' ? [] : [volume.device];
 }
 
 async function change(run: () => Promise<void>): Promise<Uint8Array> {
