@@ -167,6 +167,9 @@ export class EngineStorage {
   /** Throws what a format has to be refused for. `discardsData`: the administrator knows that the storage was in use. */
   async checkFormattable(discardsData = false): Promise<void> {
     await this.mountMetadata();
+    const { volume } = this.config.scm;
+    // mounts nothing, but fails as the format would
+    if (volume?.kind === 'ram') await this.privileged({ op: 'mount', mount: volume.mount });
     if (!this.lacksVolume) await this.metadata.checkFormattable();
     for (const failure of (await this.findDevices()).values()) throw failure;
     for (const device of this.data) await device.checkFormattable();
@@ -177,7 +180,8 @@ export class EngineStorage {
 
   /** Throws when one of its tiers' paths leads to the same disk or directory as another of `all`, the storage of this host's engines. */
   checkDistinct(all: readonly EngineStorage[]): void {
-    const pathsOf = ({ mount, dataPaths }: EngineStorage): string[] => [mount, ...dataPaths].filter((path) => existsSync(path));
+    const pathsOf = ({ mount, metadataDevice = '', dataPaths }: EngineStorage): string[] =>
+      [mount, metadataDevice, ...dataPaths].filter((path) => existsSync(path));
     for (const path of pathsOf(this)) {
       const twin = all.flatMap(pathsOf).find((other) => other !== path && identityOf(other) === identityOf(path));
       if (twin !== undefined) throw notFormattable(path, `it is the same as ${twin}`, 'list each device once in the server config file');

@@ -1,4 +1,4 @@
-import { existsSync, readdirSync, realpathSync } from 'node:fs';
+import { existsSync, readdirSync, realpathSync, statSync } from 'node:fs';
 import { chmod, chown, mkdir } from 'node:fs/promises';
 
 import { RawDevice, contentOf, withDevice } from '@daos/bio/internal';
@@ -45,18 +45,18 @@ export async function mountVolume(volume: Volume, { mayFormat, owner }: MountOpt
     if (mayFormat && mountAt(mount)?.type === 'tmpfs') await runTool('mount', ['-o', `remount,${ramSize(volume.sizeBytes)}`, mount]);
     return;
   }
-  if (volume.kind === 'ram' && !mayFormat) return;
   if (existsSync(mount) && readdirSync(mount).length > 0) {
     throw new DaosError('EXIST', `a mount at ${mount} would hide the files there: move them away, or choose another directory`);
   }
   if (volume.kind === 'ram') {
+    if (!mayFormat) return;
     await mkdir(mount, { recursive: true, mode: 0o755 });
     const options = `${MOUNT_OPTIONS},mode=0700,uid=${owner ?? 0},${ramSize(volume.sizeBytes)}`;
     await runTool('mount', ['-t', 'tmpfs', '-o', options, 'tmpfs', mount]);
     return;
   }
   const path = devicePathOf(volume.device);
-  if (owner !== undefined) checkOnlyRootCanRedirect(path);
+  if (owner !== undefined) checkRootsDevice(path);
   if (await isBlank(path, volume)) {
     await checkNotMoved(volume);
     if (!mayFormat) return;
@@ -65,6 +65,13 @@ export async function mountVolume(volume: Volume, { mayFormat, owner }: MountOpt
   await mkdir(mount, { recursive: true, mode: 0o755 });
   await runTool('mount', ['-t', 'ext4', '-o', `${MOUNT_OPTIONS}${volume.kind === 'dax' ? ',dax=always' : ''}`, path, mount]);
   await giveOwn(volume, owner);
+}
+
+/** The kernel trusts a file system. A device that was once listed for data still belongs to the user. */
+function checkRootsDevice(path: string): void {
+  checkOnlyRootCanRedirect(path);
+  if (!statSync(path, { throwIfNoEntry: false })?.uid) return;
+  throw new DaosError('NO_PERM', `the metadata device ${path} must belong to root: run "chown root ${path}", and remove its udev rule`);
 }
 
 /** False if it has our file system. Throws if it is in use, or holds anything else. */
