@@ -1,5 +1,7 @@
 import type { NoEffectKeys } from '@daos/control';
 
+import { parsePciAddress } from '../host/pci_address.js';
+
 const HUGE_PAGES = { reason: 'engines do not use huge pages' };
 const SPDK = { reason: 'engines use the drivers of the kernel instead of SPDK' };
 
@@ -37,6 +39,7 @@ export const SERVER_NO_EFFECT: NoEffectKeys = {
   disable_vmd: SPDK,
   disable_hotplug: SPDK,
   enable_hotplug: SPDK,
+  'bdev_exclude[]': { reason: 'it is not a PCI address, such as 0000:81:00.0', when: (text) => !parsePciAddress(String(text)) },
   'engines[].acceleration': SPDK,
   'engines[].spdk_rpc_server': SPDK,
   'engines[].spdk_iobuf': SPDK,

@@ -130,7 +130,11 @@ function durableScm(file: ServerFile, engine: number, ram: ScmTier, dedicated: r
     const volume: Volume | undefined = device ? { kind: 'disk', mount: resolve(path), device: resolve(device) } : undefined;
     return placed(resolve(path, 'daos_control', `engine${engine}`), volume, [key(0, 'scm_mount')]);
   }
-  if (holder?.section.class === 'file') return placed(entry, undefined, ['control_metadata', key(0, 'scm_mount')]);
+  if (holder?.section.class === 'file') {
+    const size = ram.sizeBytes > 0n ? [key(0, 'scm_size')] : [];
+    const direct = holder.section.bdev_direct_io ? [key(holder.index, 'bdev_direct_io')] : [];
+    return placed(entry, undefined, ['control_metadata', key(0, 'scm_mount'), ...size, ...direct]);
+  }
   const unusedDevices = dedicated.flatMap(({ entries }) => entries).filter((other) => other !== entry);
   return placed(ram.mount, { kind: 'disk', mount: ram.mount, device: entry, unusedDevices }, ['control_metadata']);
 }
