@@ -141,6 +141,7 @@ export const PROGRAM: CliProgram = {
   name: 'daos_server',
   description: 'control plane of one host of a DAOS system',
   bareErrors: true,
+  isLocal: true,
   globals: [
     { flags: '-j, --json', description: 'JSON output' },
     { flags: '-J, --json-logging', description: 'log as JSON' },

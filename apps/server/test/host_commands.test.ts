@@ -45,6 +45,10 @@ describe('daos_server without a running server', () => {
     expect(() => loadServerConfig(two, { scmMount: dir })).toThrow('there are 2 engines');
   });
 
+  it('names the subject and the remedy of an error', async () => {
+    expect((await run('scm reset --ignore-config --socket 999')).err).toMatch(/no (region of )?persistent memory/);
+  });
+
   it('scans the network and dumps the topology', async () => {
     expect((await run('network scan --ignore-config')).out).toMatch(/^-+\nlocalhost\n[^]*NUMA Socket \d[^]*ofi\+tcp +\w/);
     expect((await run('network scan -p bogus')).err).toMatch(/^ERROR: get local fabric interfaces: DER_HG/);

@@ -1,3 +1,4 @@
+import { DaosError } from '@daos/common';
 import { loadConfig } from '@daos/control';
 import { NvmeAddDeviceResp, NvmeRebindResp, type NvmeAddDeviceReq, type NvmeRebindReq } from '@daos/proto/ctl/storage';
 
@@ -18,7 +19,7 @@ export async function nvmeRebind({ harness, config }: ServerContext, { pciAddr }
       `no engine uses ${address}: add it to an engine's bdev_list in ${config.path}, and run "dmg storage nvme-add-device" instead`,
     );
   }
-  await instance.storage.rebind(address);
+  await instance.storage.rebind(address).catch(withReason);
   return NvmeRebindResp.fromPartial({});
 }
 
@@ -40,13 +41,18 @@ export async function nvmeAddDevice({ harness, config }: ServerContext, request:
   }
   const other = harness.instances.find((each) => each !== instance && each.storage.lists(address));
   if (other) throw new Error(`engine ${other.index} uses ${address}: restart daos_server to move it`);
-  await harness.changeStorage(() => instance.storage.addSsd(address));
+  await harness.changeStorage(() => instance.storage.addSsd(address)).catch(withReason);
   return NvmeAddDeviceResp.fromPartial({});
 }
 
 /** Lets the engines see the devices that have come or gone. Their listings show the result, and `nvme-rebind` the reason for a failure. */
 export async function findDevices({ harness }: ServerContext): Promise<void> {
   await Promise.all(harness.instances.map(({ storage }) => storage.findDevices()));
+}
+
+/** dmg shows only the status of a `DaosError`. */
+function withReason(cause: unknown): never {
+  throw cause instanceof DaosError ? new Error(cause.detail, { cause }) : cause;
 }
 
 function requireAddress(text: string): string {

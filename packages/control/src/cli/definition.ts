@@ -81,6 +81,8 @@ export interface CliProgram {
   readonly description: string;
   /** Error lines do not name the program, as those of servers. */
   readonly bareErrors?: boolean;
+  /** Its commands work on this host, so an error's detail is printed for every status. */
+  readonly isLocal?: boolean;
   readonly globals: readonly CliOption[];
   readonly commands: readonly (CliVerb | CliGroup)[];
 }

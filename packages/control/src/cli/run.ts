@@ -1,4 +1,4 @@
-import { describeError, jsonStatus, resolutionOf } from '../text/error_text.js';
+import { describeError, describeLocalError, jsonStatus, resolutionOf } from '../text/error_text.js';
 import { InterruptedError, UsageError, VerbFailure, type CliOutput, type CliProgram, type VerbContext } from './definition.js';
 import { jsonText } from './json_text.js';
 import { optionNotices } from './option_notices.js';
@@ -26,10 +26,11 @@ export async function runCli(
 ): Promise<number> {
   // Known before parsing: failures of parsing are told in JSON as well.
   let json = asksForJson(argv);
+  const describe = program.isLocal ? describeLocalError : describeError;
   const fail = (error: unknown, response: unknown = null, jsonError: unknown = error): number => {
-    if (json) streams.stdout.write(envelope(response, describeError(jsonError), jsonStatus(jsonError)));
+    if (json) streams.stdout.write(envelope(response, describe(jsonError), jsonStatus(jsonError)));
     const prefix = program.bareErrors ? 'ERROR: ' : `ERROR: ${program.name}: `;
-    streams.stderr.write(`${prefix}${describeError(error)}\n`);
+    streams.stderr.write(`${prefix}${describe(error)}\n`);
     const resolution = resolutionOf(error);
     if (resolution !== undefined) streams.stderr.write(`${prefix}${resolution}\n`);
     return EXIT_FAILURE;

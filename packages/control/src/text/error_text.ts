@@ -130,13 +130,18 @@ function statusNumber(error: DaosError): number {
  */
 export function describeError(error: unknown): string {
   if (error instanceof ContextError) return `${error.context}: ${describeError(error.cause)}`;
-  if (error instanceof DaosError) return formatStatus(error) + detailOf(error);
+  if (error instanceof DaosError) return formatStatus(error) + (SELF_EVIDENT.has(error.der) ? '' : detailOf(error));
   if (error instanceof Error) return oneLine(error.message === '' ? error.name : error.message);
   return oneLine(String(error));
 }
 
+/** As `describeError`, but never without the detail: the subject of a local error is a file or a device, which the command has not named. */
+export function describeLocalError(error: unknown): string {
+  if (error instanceof ContextError) return `${error.context}: ${describeLocalError(error.cause)}`;
+  return error instanceof DaosError ? formatStatus(error) + detailOf(error) : describeError(error);
+}
+
 function detailOf(error: DaosError): string {
-  if (SELF_EVIDENT.has(error.der)) return '';
   if (error.der === 'UNKNOWN' && /^unknown error( code \d+)?$/.test(error.detail)) return '';
   const plain = error.der === 'UNKNOWN' ? '' : derDescription(error.der);
   return [plain, statusText(error), ''].includes(error.detail) ? '' : ` (${oneLine(error.detail)})`;
