@@ -73,6 +73,18 @@ describe('the storage of an engine', () => {
     expect(scm).toEqual({ storageClass: 'ram', mount: '/a', sizeBytes: 2n << 30n });
   });
 
+  it('names the settings that a metadata directory overrides', () => {
+    const tier = (path: string, roles: string[]) => ({ class: 'file', bdev_list: [path], bdev_size: 2, bdev_roles: roles });
+    const config = load(ON_SSD, [{ ...RAM, scm_size: 8 }, { ...tier('/a', ['wal', 'meta']), bdev_direct_io: true }, tier('/b', ['data'])]);
+    expect(withoutEffect(config)).toEqual(
+      expect.arrayContaining(['engines[0].storage[0].scm_size', 'engines[0].storage[1].bdev_direct_io']),
+    );
+  });
+
+  it('names an entry of bdev_exclude that is no PCI address', () => {
+    expect(withoutEffect(load({ bdev_exclude: [address(82), '81:00.0'] }, [RAM, nvme([81])]))).toEqual(['bdev_exclude[1]']);
+  });
+
   const ALL = nvme([81], 'wal', 'meta', 'data');
   const OTHER_RAM = { ...RAM, scm_mount: '/mnt/other' };
   it.each<[string, number, object, ...object[][]]>([
