@@ -1,3 +1,4 @@
+import { execFileSync } from 'node:child_process';
 import { chmodSync, chownSync, linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -10,6 +11,7 @@ import { HELPER_METHOD, HELPER_MODULE } from '../src/privileged/requests.js';
 import { checkOnlyRootCanRedirect } from '../src/privileged/trusted_path.js';
 
 const USER = 54_321;
+const UNIT = new URL('../../../../packaging/server/usr/lib/systemd/system/daos_server_helper.service', import.meta.url);
 
 (process.getuid?.() === 0 ? describe : describe.skip)('daos_server_helper', () => {
   let dir: string;
@@ -76,7 +78,9 @@ const USER = 54_321;
     start();
     configure({}, at('users/ram'));
     await expect(askHelper({ op: 'format', mount: at('users/ram') }, at('sock'))).rejects.toThrow(`can change ${at('users')}`);
-    await expect(askHelper({ op: 'hand_over', device: at('users/disk') }, at('sock'))).rejects.toThrow(`can change ${at('users')}`);
+    for (const op of ['hand_over', 'smart_log'] as const) {
+      await expect(askHelper({ op, device: at('users/disk') }, at('sock'))).rejects.toThrow(`can change ${at('users')}`);
+    }
     chmodSync(at('server.yml'), 0o664);
     await expect(askHelper({ op: 'mount', mount: at('users/ram') }, at('sock'))).rejects.toThrow(/chmod go-w/);
     chmodSync(at('server.yml'), 0o644);
@@ -90,6 +94,21 @@ const USER = 54_321;
     configure({ helper_log_file: at('users/log') });
     expect(start).toThrow('cannot use helper_log_file');
     expect(readFileSync(at('precious'), 'utf8')).toBe('kept');
+  });
+
+  it('keeps the polls of SMART logs out of helper_log_file, which nothing rotates', async () => {
+    configure({ helper_log_file: at('users/log') });
+    start();
+    for (const op of ['smart_log', 'bind'] as const) await askHelper({ op, device: at('other') }, at('sock')).catch(() => undefined);
+    const file = readFileSync(at('users/log'), 'utf8');
+    expect([log.includes('smart_log'), file.includes('smart_log'), file.includes('bind')]).toEqual([true, false, true]);
+  });
+
+  it('counts as started for its unit when it listens at DAOS_HELPER_SOCKET', () => {
+    start();
+    const script = /^ExecStartPost=\/bin\/sh -c '(.*)'$/m.exec(readFileSync(UNIT, 'utf8'))![1]!.replaceAll('$$', () => '$');
+    const env = { DAOS_HELPER_SOCKET: at('sock'), MAINPID: String(process.pid) };
+    expect(String(execFileSync('/bin/sh', ['-c', `sleep() { echo waits; exit; }; ${script}`], { env }))).toBe('');
   });
 
   it('trusts a path only if root has every directory on its way', () => {

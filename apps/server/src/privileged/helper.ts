@@ -19,7 +19,7 @@ export interface HelperOptions {
   readonly socketPath: string;
   /** The only user that it serves. */
   readonly uid: number;
-  /** Gets each line of the log, as does `helper_log_file`. */
+  /** Gets each line of the log. `helper_log_file` lacks those about SMART logs. */
   readonly print: (line: string) => void;
 }
 
@@ -28,18 +28,20 @@ export function startHelper({ configPath, socketPath, uid, print }: HelperOption
   const log = openLog(readTrusted(configPath).helper_log_file, print);
   const serve = async (method: number, body: Uint8Array, caller: number, pid: number): Promise<HelperReply> => {
     let subject = `process ${pid} of user ${caller}`;
+    let isPoll = false;
     try {
       if (caller !== uid) throw new DaosError('NO_PERM', `daos_server_helper serves only user ${uid}: start it with --user for this user`);
       const request = parseRequest(method, body);
       subject += `: ${JSON.stringify(request)}`;
+      isPoll = request.op === 'smart_log';
       // a format that never ends leaves a line too
-      if (request.op !== 'smart_log') log(`${subject}: started`);
+      if (!isPoll) log(`${subject}: started`);
       const file = readTrusted(configPath);
       const result = await carryOut(request, { storage: file.engines.map((_, index) => tiersOf(file, index)), owner: uid });
-      log(`${subject}: done`);
+      log(`${subject}: done`, isPoll);
       return { result: Buffer.from(result).toString('base64') };
     } catch (error) {
-      log(`${subject}: failed: ${errorMessage(error)}`);
+      log(`${subject}: failed: ${errorMessage(error)}`, isPoll);
       return isDaosError(error) ? { der: error.der, detail: error.detail } : { der: 'MISC', detail: errorMessage(error) };
     }
   };
@@ -68,13 +70,14 @@ function parseRequest(method: number, body: Uint8Array): PrivilegedRequest {
 }
 
 /** The file's directory usually belongs to the served user, who must not be able to make root write elsewhere. */
-function openLog(file: string | undefined, print: (line: string) => void): (text: string) => void {
+function openLog(file: string | undefined, print: (line: string) => void): (text: string, isPoll?: boolean) => void {
   const fd = file ? openLogFile(resolve(file)) : undefined;
-  return (text) => {
+  return (text, isPoll = false) => {
     const line = `${new Date().toISOString()} ${text.replaceAll('\n', ' ')}\n`;
     print(line);
     try {
-      if (fd !== undefined) writeSync(fd, line);
+      // nothing rotates the file
+      if (fd !== undefined && !isPoll) writeSync(fd, line);
     } catch (error) {
       print(`cannot write to ${file}: ${errorMessage(error)}\n`);
     }

@@ -2,8 +2,10 @@ import { DaosError } from '@daos/common';
 import { Semaphore } from '@daos/gurt';
 
 import { blockDevicesOf, volumeDeviceOf, type Tiers } from '../config/tiers.js';
+import { devicePathOf } from '../host/nvme.js';
 import { bindToKernel, handOver, readSmartLog } from './devices.js';
 import type { PrivilegedRequest } from './requests.js';
+import { checkOnlyRootCanRedirect } from './trusted_path.js';
 import { mountVolume } from './volumes.js';
 
 const NOTHING = new Uint8Array(0);
@@ -37,6 +39,7 @@ export async function carryOut(request: PrivilegedRequest, { storage, owner }: P
       return change(() => bindToKernel(request.device));
     case 'smart_log':
       if (!devices.includes(request.device)) throw notListed(request.device, 'a device');
+      if (owner !== undefined) checkOnlyRootCanRedirect(devicePathOf(request.device));
       return readSmartLog(request.device);
   }
 }
