@@ -26,6 +26,7 @@ export const SERVER_NO_EFFECT: NoEffectKeys = {
       "set this variable in the clients' environment",
     when: (pair) => !CLIENT_VARIABLE.test(String(pair)),
   },
+  helper_log_file: { reason: 'a server that runs as root uses no helper', when: () => process.getuid?.() === 0 },
   firmware_helper_log_file: { reason: 'there is no helper for firmware' },
   'control_metadata.allow_spdk_conf_override': SPDK,
   system_ram_reserved: { reason: 'a RAM disk is sized by scm_size, or is half of the memory if that is not set' },

@@ -289,9 +289,10 @@ export class EngineInstance {
     const { log, hooks } = this.options;
     log.info(`Checking DAOS I/O Engine instance ${this.index} storage ...`);
     this.hasSeenStorage = false;
+    // first, because the other engines follow its links even if it cannot start
+    for (const failure of (await abortable(this.storage.findDevices(), signal)).values()) log.error(errorMessage(failure));
     await abortable(this.storage.mountMetadata(), signal);
     this.hasSeenStorage = true;
-    for (const failure of (await abortable(this.storage.findDevices(), signal)).values()) log.error(errorMessage(failure));
     await this.storage.expectMounts();
     await abortable(clearStaleEngine(this.storage.mount, log), signal);
     if (this.hasOtherStorage()) await hooks.storageChanged?.(this);
