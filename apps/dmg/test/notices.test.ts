@@ -41,6 +41,10 @@ describe('dmg: settings without an effect', () => {
     expect(noticed((await dmg({ PoolCreate: created(0n) }, ...create, '--nsvc', '1')).err)).toEqual(['property svc_rf', '--tier-ratio']);
   });
 
+  it('include --mem-ratio of pool create', async () => {
+    expect(noticed((await dmg(ANSWERS, 'pool', 'create', '-z', '11G', '--mem-ratio', '50%', 'tank')).err)).toEqual(['--mem-ratio']);
+  });
+
   it('include client_cert_dir in daos_control.yml', async () => {
     const path = configFile('hostlist: [127.0.0.1]\ntransport_config: {allow_insecure: true, client_cert_dir: /x}\n');
     expect(noticed((await dmg(ANSWERS, '-o', path, ...SET_PROP)).err)).toEqual([`${path}: transport_config.client_cert_dir`]);

@@ -74,6 +74,7 @@ const CREATE_OPTIONS: readonly CliOption[] = [
     description: 'memory file size as a percentage of the metadata size',
     parse: parseMemRatio,
     typeName: 'main.tierRatioFlag',
+    noEffect: { reason: 'the page cache holds the metadata that is in use' },
   },
   { flags: '-r, --ranks <ranks>', description: 'ranks of the pool', parse: ranks, typeName: 'ui.RankSetFlag' },
   { flags: '--if-not-exists', description: 'succeed without a change if a pool has this label' },
