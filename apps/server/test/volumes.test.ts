@@ -1,4 +1,4 @@
-import { execFileSync } from 'node:child_process';
+import { execFileSync, spawnSync } from 'node:child_process';
 import { chownSync, existsSync, mkdirSync, mkdtempSync, readdirSync, rmSync, statSync, symlinkSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { basename, join } from 'node:path';
@@ -39,7 +39,7 @@ const USER = 54_321;
   /** Each device has a node of its own, because the owner of /dev/loopN would outlast the test. */
   function plug(name: string): string {
     if (existsSync(at(name))) return at(name);
-    const loop = new LoopDevice(at(`${name}.image`), 2 ** 26);
+    const loop = new LoopDevice(at(`${name}.image`), 2 ** 28);
     loops.set(name, loop);
     execFileSync('cp', ['-a', loop.path, at(name)]);
     return at(name);
@@ -102,6 +102,20 @@ const USER = 54_321;
     const [reordered] = storagesOf([onSsd(['b', 'a'], 'data')]);
     await expect(reordered!.mountMetadata()).rejects.toThrow(`${at('a')} holds a metadata tier`);
     await expect(format(reordered!, true)).rejects.toThrow('list it first');
+  });
+
+  it('is not new when the superblock of its file system is damaged, unless wipefs has erased it', async () => {
+    const [storage] = storagesOf([onSsd(['meta'], 'data')]);
+    await format(storage!);
+    unmount();
+    writeFileSync(at('meta'), Buffer.alloc(4096), { flag: 'r+' });
+    await expect(format(storage!, true)).rejects.toThrow(`e2fsck -b 32768 -B 4096 ${at('meta')}`);
+    spawnSync('e2fsck', ['-y', '-b', '32768', '-B', '4096', at('meta')]);
+    await storage!.mountMetadata();
+    expect(storage!.formatNeed()).toBe('none');
+    unmount();
+    execFileSync('wipefs', ['--all', at('meta')]);
+    await format(storage!, true);
   });
 
   it('keeps the metadata of two engines apart on the device of control_metadata', async () => {

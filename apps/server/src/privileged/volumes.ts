@@ -9,6 +9,7 @@ import type { Volume } from '../config/tiers.js';
 import { deviceNumberOf, supportsDax } from '../host/block_device.js';
 import { devicePathOf } from '../host/nvme.js';
 import { runTool } from '../host/run_tool.js';
+import { BLOCK_BYTES, checkNotDamaged } from './damaged_ext4.js';
 import { FILE_SYSTEM_LABEL, isOwnFileSystem, occupantOf } from './device_content.js';
 import { checkOnlyRootCanRedirect } from './trusted_path.js';
 
@@ -58,9 +59,10 @@ export async function mountVolume(volume: Volume, { mayFormat, owner }: MountOpt
   const path = devicePathOf(volume.device);
   if (owner !== undefined) checkRootsDevice(path);
   if (await isBlank(path, volume)) {
+    await checkNotDamaged(path);
     await checkNotMoved(volume);
     if (!mayFormat) return;
-    await runTool('mkfs.ext4', ['-q', '-L', FILE_SYSTEM_LABEL, '-b', '4096', '-m', '0', path]);
+    await runTool('mkfs.ext4', ['-q', '-L', FILE_SYSTEM_LABEL, '-b', String(BLOCK_BYTES), '-m', '0', path]);
   }
   await mkdir(mount, { recursive: true, mode: 0o755 });
   await runTool('mount', ['-t', 'ext4', '-o', `${MOUNT_OPTIONS}${volume.kind === 'dax' ? ',dax=always' : ''}`, path, mount]);
