@@ -1,5 +1,16 @@
 import { execFileSync } from 'node:child_process';
-import { chmodSync, chownSync, linkSync, mkdirSync, mkdtempSync, readFileSync, rmSync, symlinkSync, writeFileSync } from 'node:fs';
+import {
+  chmodSync,
+  chownSync,
+  linkSync,
+  mkdirSync,
+  mkdtempSync,
+  readFileSync,
+  readdirSync,
+  rmSync,
+  symlinkSync,
+  writeFileSync,
+} from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -94,6 +105,15 @@ const UNIT = new URL('../../../../packaging/server/usr/lib/systemd/system/daos_s
     configure({ helper_log_file: at('users/log') });
     expect(start).toThrow('cannot use helper_log_file');
     expect(readFileSync(at('precious'), 'utf8')).toBe('kept');
+  });
+
+  it("serves without helper_log_file if a group can write a directory above it, as Ubuntu's /var/log", () => {
+    mkdirSync(at('log/daos'), { recursive: true });
+    chmodSync(at('log'), 0o775);
+    configure({ helper_log_file: at('log/daos/helper.log') });
+    start();
+    expect(log).toMatch(/helper_log_file has no effect.*is not trusted[^]*serving user/);
+    expect(readdirSync(at('log/daos'))).toEqual([]);
   });
 
   it('keeps the polls of SMART logs out of helper_log_file, which nothing rotates', async () => {

@@ -71,7 +71,7 @@ function parseRequest(method: number, body: Uint8Array): PrivilegedRequest {
 
 /** The file's directory usually belongs to the served user, who must not be able to make root write elsewhere. */
 function openLog(file: string | undefined, print: (line: string) => void): (text: string, isPoll?: boolean) => void {
-  const fd = file ? openLogFile(resolve(file)) : undefined;
+  const fd = file ? openLogFile(resolve(file), print) : undefined;
   return (text, isPoll = false) => {
     const line = `${new Date().toISOString()} ${text.replaceAll('\n', ' ')}\n`;
     print(line);
@@ -84,9 +84,15 @@ function openLog(file: string | undefined, print: (line: string) => void): (text
   };
 }
 
-function openLogFile(path: string): number {
+function openLogFile(path: string, print: (line: string) => void): number | undefined {
   const { O_WRONLY, O_APPEND, O_CREAT, O_NOFOLLOW, O_NONBLOCK } = constants;
-  checkOnlyRootCanRedirect(dirname(path));
+  try {
+    checkOnlyRootCanRedirect(dirname(path));
+  } catch (error) {
+    // such as Ubuntu's /var/log, which the group syslog can write
+    print(`helper_log_file has no effect: ${errorMessage(error)}\n`);
+    return undefined;
+  }
   try {
     const fd = openSync(path, O_WRONLY | O_APPEND | O_CREAT | O_NOFOLLOW | O_NONBLOCK, 0o644);
     const found = fstatSync(fd);
