@@ -46,8 +46,25 @@ install_for_gate() {
   [ -n "${DAOS_PYTHON:-}" ] || install_conda python-lint python=3.12 ruff=0.16 mypy=1.20 numpy=2.5
 }
 
+# The kernel and the programs of the guest in tests/src/guest are only unpacked: installing them would change how this host boots, and
+# start their services.
+install_for_guest() {
+  install_debian qemu-system-x86 qemu-utils kmod libnvme1 libndctl6 libdaxctl1 libcxl1 libiniparser1 libjson-c5 libkeyutils1 \
+    libtraceevent1 libtracefs1
+  [ ! -d "$tools/guest" ] || return 0
+  local draft=$tools/guest.draft kernel deb
+  rm -rf "$draft" && mkdir -p "$draft"
+  apt-get update -qq
+  kernel=$(apt-cache depends linux-image-amd64 | sed -n 's/^ *Depends: //p')
+  (cd "$draft" && apt-get download -qq "$kernel" busybox-static nvme-cli ndctl)
+  for deb in "$draft"/*.deb; do dpkg-deb --extract "$deb" "$draft" && rm "$deb"; done
+  depmod --basedir "$draft" "${kernel#linux-image-}"
+  mv "$draft" "$tools/guest"
+}
+
 install_for_release() {
   install_for_build
+  install_for_guest
   install_debian fuse3 pkg-config sqlite3 rsync fio hdf5-tools libmpich-dev mpich iproute2 acl attr e2fsprogs xfsprogs btrfs-progs \
     protobuf-compiler protoc-gen-go protoc-gen-go-grpc golang-github-golang-protobuf-1-5-dev golang-google-grpc-dev \
     curl runc nftables chromium prometheus openssl unzip zstd samba samba-vfs-modules smbclient

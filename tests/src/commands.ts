@@ -1,8 +1,11 @@
 import { spawn } from 'node:child_process';
-import { resolve } from 'node:path';
+import { homedir } from 'node:os';
+import { join, resolve } from 'node:path';
 import { fileURLToPath } from 'node:url';
 
 export const WORKSPACE = resolve(fileURLToPath(import.meta.url), '../../../..');
+/** `$tools` of `.ci/tools.sh`. */
+export const CI_CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'daos-ci');
 
 export interface CommandResult {
   readonly code: number | null;

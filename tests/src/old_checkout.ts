@@ -3,14 +3,13 @@ import { createHash } from 'node:crypto';
 import { once } from 'node:events';
 import { existsSync } from 'node:fs';
 import { mkdir, mkdtemp, rename, rm } from 'node:fs/promises';
-import { homedir } from 'node:os';
 import { join } from 'node:path';
 
-import { WORKSPACE, outsideNx } from './commands.js';
+import { CI_CACHE, WORKSPACE, outsideNx } from './commands.js';
 
 /** Release 0.7.0, the only one whose engines run beside those of this tree. */
 export const PREVIOUS_RELEASE = 'f63dc609';
-const CACHE = join(process.env['XDG_CACHE_HOME'] || join(homedir(), '.cache'), 'daos-ci/commits');
+const CACHE = join(CI_CACHE, 'commits');
 
 /**
  * The directory of a checkout of `commit` whose server, engine and agent are built. It is made from the history once for each commit,
