@@ -83,7 +83,12 @@ async function controllers(
   const used = usage ? await deviceCapacities(instance) : [];
   const targetCount = BigInt(used.flatMap(({ targets }) => targets).length);
   const controller = async (path: string): Promise<NvmeController> => {
-    const size = (await storage.blockDevices.find((device) => device.path === path)?.sizeBytes()) ?? config.data?.sizeBytes ?? 0n;
+    const status = statuses.find(({ ssd }) => ssd.path === path);
+    const address = pciAddressOfLink(path);
+    // An SSD has no link until it is handed over.
+    const ssdBytes = address === undefined ? undefined : status?.ssd.controller.namespaces[0]?.sizeBytes;
+    const size =
+      ssdBytes ?? (await storage.blockDevices.find((device) => device.path === path)?.sizeBytes()) ?? config.data?.sizeBytes ?? 0n;
     const smdDevices = used
       .filter((device) => device.path === path)
       .map(({ uuid, targets }) => {
@@ -101,8 +106,6 @@ async function controllers(
           ctrlrNamespaceId: 1,
         });
       });
-    const status = statuses.find(({ ssd }) => ssd.path === path);
-    const address = pciAddressOfLink(path);
     // A path is no PCI address, and DAOS's tools refuse anything else in its place.
     const standIn = address === undefined ? { model: config.data?.storageClass ?? '', serial: path } : { pciAddr: address };
     return NvmeController.fromPartial({
