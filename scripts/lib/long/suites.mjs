@@ -52,7 +52,7 @@ export const RULES = {
       'pool/full_disk',
     ],
   },
-  hardware: { prefixes: ['tests/hardware/', 'bio/kdev/'] },
+  hardware: { prefixes: ['tests/hardware/', 'bio/kdev/'], artifacts: ['node-packages'] },
   thrash: { prefixes: ['tests/thrash/'], artifacts: ['sdk', 'wheel'] },
   upgrade: { prefixes: ['tests/upgrade'] },
   history: { prefixes: ['tests/history/'] },
