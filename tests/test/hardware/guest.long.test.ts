@@ -21,6 +21,12 @@ const CONTENT = 'seq $n $((n + (n % 2 ? 20000 : 100)))';
 const INSECURE = { transport_config: { allow_insecure: true } };
 const BOTH_JOINED = /all 2 engines of this server have joined/;
 
+interface ListedDevice {
+  readonly uuid: string;
+  readonly rank: number;
+  readonly ctrlr: { readonly serial: string; readonly dev_state: string };
+}
+
 const obstacle = whyNoGuest();
 
 (obstacle ? describe.skip : describe)(`an unprivileged server on emulated NVMe and persistent memory ${obstacle ?? ''}`.trim(), () => {
@@ -46,9 +52,19 @@ const obstacle = whyNoGuest();
   }
 
   const mount = () => guest.run('mkdir -p /mnt/home; dfuse /mnt/home tank home');
+  const setFaulty = ({ uuid }: ListedDevice) => guest.run(`dmg storage set nvme-faulty --force --host localhost --uuid ${uuid}`);
   const startAgent = () => startService(guest, 'mkdir /run/daos_agent; daos_agent', /DAOS Agent .* listening/);
   const changedFiles = () => guest.run(`for n in ${acknowledged.join(' ')}; do ${CONTENT} | cmp -s - /mnt/home/$n || echo $n; done`);
   const nodeOf = (ssd: Ssd) => `/dev/$(basename /sys/bus/pci/devices/${ssd.pciAddress}/nvme/nvme*)n1`;
+
+  async function deviceOf({ serial }: Ssd): Promise<ListedDevice> {
+    const { response } = JSON.parse(await guest.run('dmg --json storage query list-devices'));
+    const hosts = Object.values<{ storage: { smd_info: { devices: ListedDevice[] } } }>(response.host_storage_map);
+    const devices = hosts.flatMap(({ storage }) => storage.smd_info.devices);
+    const device = devices.find(({ ctrlr }) => ctrlr.serial === serial);
+    if (!device) throw new Error(`the SSD ${serial} is not listed: ${JSON.stringify(devices)}`);
+    return device;
+  }
 
   beforeAll(async () => {
     directory = mkdtempSync(join(tmpdir(), 'daos-guest-'));
@@ -138,5 +154,18 @@ const obstacle = whyNoGuest();
     expect(health.match(/Device Reliability: \w+/g)?.sort()).toEqual(['Device Reliability: OK', 'Device Reliability: WARNING']);
     const advice = new RegExp(`SSD ${ssds.second.pciAddress} \\(serial second\\) .* dmg storage replace nvme`);
     await until(async () => advice.test(await guest.run('dmg pool query tank')));
+  });
+
+  step('refills a new SSD in the slot of that one', async () => {
+    const old = await deviceOf(ssds.second);
+    await setFaulty(old);
+    await guest.unplug(ssds.second);
+    const replacement = new Ssd(directory, 'replacement', 1, GIB);
+    await guest.plug(replacement);
+    await guest.run(`until [ -b ${nodeOf(replacement)} ]; do sleep 0.5; done`);
+    const next = await deviceOf(replacement);
+    expect(next).toMatchObject({ rank: old.rank, ctrlr: { dev_state: 'NEW' } });
+    await guest.run(`dmg storage replace nvme --host localhost --old-uuid ${old.uuid} --new-uuid ${next.uuid}`);
+    await until(async () => /disabled=0[^]*Rebuild done[^]*Data redundancy: normal/.test(await guest.run('dmg pool query tank')));
   });
 });
