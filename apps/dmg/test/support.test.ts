@@ -102,10 +102,11 @@ describe('dmg config generate', () => {
       expect(config.engines[0]?.storage).toEqual([{ class: 'ram', scm_mount: '/mnt/daos0' }, ...tiers]);
     });
 
-    it('names hosts whose devices differ', async () => {
+    it('names hosts whose devices differ, and proposes directories for them', async () => {
       const scans = [host([0]), host([])];
-      const { err } = await dmg({ NetworkScan, StorageScan: () => scans.shift()! }, 'config', 'generate', '-l', 'a,b');
-      expect(err).toMatch(/same free devices.*a: 0000:80:00.0; b: none/);
+      const { err, out } = await dmg({ NetworkScan, StorageScan: () => scans.shift()! }, 'config', 'generate', '-l', 'a,b');
+      expect(err).toMatch(/free devices differ.*a: 0000:80:00.0; b: none/);
+      expect(new Set(out.match(/class: \w+/g))).toEqual(new Set(['class: file']));
     });
   });
 });

@@ -29,12 +29,13 @@ async function commonOffer(context: VerbContext, client: ControlClient): Promise
   const memory = storages.answers.map(({ response }) => (response.sysMemInfo?.memTotalKb ?? 0n) * 1024n);
   return {
     ...first.value,
-    devices: commonDevices(storages),
+    devices: commonDevices(context, storages),
     memoryBytes: memory.reduce((least, bytes) => (bytes < least ? bytes : least)),
   };
 }
 
-function commonDevices(storages: HostResults<StorageScanResp>): HostOffer['devices'] {
+/** None if the hosts differ: directories suit them all. */
+function commonDevices({ io }: VerbContext, storages: HostResults<StorageScanResp>): HostOffer['devices'] {
   const groups = groupHosts(storages, ({ freeDevices }) => ({
     ssds: (freeDevices?.ssds ?? []).map(({ pciAddr, socketId }) => ({ pciAddr, socketId })),
     namespaces: (freeDevices?.namespaces ?? []).map(({ blockdev, numaNode }) => ({ blockdev, numaNode })),
@@ -44,8 +45,6 @@ function commonDevices(storages: HostResults<StorageScanResp>): HostOffer['devic
     const names = [...ssds.map(({ pciAddr }) => pciAddr), ...namespaces.map(({ blockdev }) => blockdev)];
     return `${hostsText(hosts)}: ${names.join(', ') || 'none'}`;
   });
-  throw new ContextError(
-    'hosts must have the same free devices to share a configuration; choose some with --host-list',
-    new Error(sets.join('; ')),
-  );
+  io.notice(`no device is proposed, because the hosts' free devices differ (${sets.join('; ')}); choose equal hosts with --host-list`);
+  return undefined;
 }
