@@ -1,3 +1,4 @@
+import { cpSync } from 'node:fs';
 import { cp, mkdir, mkdtemp, readFile, readdir, rm, writeFile } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
@@ -157,7 +158,8 @@ describe.each(['layout-1/shard', 'layout-1/crashed'])('a stored %s', (name) => {
     const copies: string[] = [];
     const pool = await poolOpen({ dir, uuid: POOL }, undefined, async (step) => {
       const copy = join(root, `copy-${copies.length}-${step}`);
-      await cp(dir, copy, { recursive: true });
+      // a timer of the open shard would store a new generation between the copies of its files
+      cpSync(dir, copy, { recursive: true });
       copies.push(copy);
     });
     await pool.close();
