@@ -27,6 +27,7 @@ const NOT_RUN: readonly (readonly [RegExp, reason: string])[] = [
   [/: (pip install|npm install|go mod .* tidy)/, 'needs a package registry; the suites bindings and packaging install the same files'],
   [/: npm (test|run pack|run release)$/, 'rebuilds the checkout under test'],
   [/: tar -C \/ .* systemctl daemon-reload$/, 'needs systemd; the suite packaging runs the programs of the archive'],
+  [/: cp -r daos\/src\/client\/pydaos\/raw /, "needs DAOS's sources"],
   [/^apps\/bench\//, 'benchmarks are not shipped, and take up to twenty minutes'],
 ];
 
