@@ -9,8 +9,8 @@ import { LocalGroup } from '../verify/local_group.js';
 import { Group, describe } from './group.js';
 import { CELL_RECORDS, FURTHER_WRITES, nameOf, type History } from './operations.js';
 
-/** `leave`: the lost cells go out of service. `wipe`: they lose all they have. `begin`, `finish`: the two ends of their rebuild. */
-export type Event = 'snapshot' | 'encode' | 'aggregate' | 'leave' | 'wipe' | 'begin' | 'finish';
+/** `destroy`: all snapshots. `aggregateFirst`: one rank alone. `leave`: the lost cells go out of service. `wipe`: they lose all they have. `begin`, `finish`: the two ends of their rebuild. `finishAsEarlier`: without inferring punches, as 0.7.0 does. */
+export type Event = 'snapshot' | 'destroy' | 'encode' | 'aggregate' | 'aggregateFirst' | 'leave' | 'wipe' | 'begin' | 'finish' | 'finishAsEarlier' | 'repair';
 
 /** The events before the first transaction, and after each. */
 export type Schedule = readonly (readonly Event[])[];
@@ -111,6 +111,10 @@ class Batch {
     this.snapshots.push(this.points.length - 1);
   }
 
+  private destroy(): void {
+    this.snapshots.length = 0;
+  }
+
   private async encode(): Promise<void> {
     const { system } = this;
     await Promise.all(system.targets.ranks.map((rank) => system.encodeAll(rank, CELL_RECORDS, this.now)));
@@ -118,7 +122,7 @@ class Batch {
   }
 
   /** Up to each snapshot and then to the present, as a container's aggregation does. */
-  private async aggregate(flags: number = AggregateFlag.FORCE_MERGE): Promise<void> {
+  private async aggregate(flags: number = AggregateFlag.FORCE_MERGE, ranks = this.system.targets.ranks): Promise<void> {
     const { system } = this;
     const ends = [...new Set([...this.snapshotEpochs, this.now])];
     const aggregateOn = async (rank: number): Promise<void> => {
@@ -127,7 +131,11 @@ class Batch {
       }
       expect(system.targets.at(rank).container.query().hae).toBe(this.now);
     };
-    await Promise.all(system.targets.ranks.map(aggregateOn));
+    await Promise.all(ranks.map(aggregateOn));
+  }
+
+  private aggregateFirst(): Promise<void> {
+    return this.aggregate(AggregateFlag.FORCE_MERGE, [0]);
   }
 
   /** Nothing is damaged, so it must find nothing to report and change no read. */
@@ -160,9 +168,13 @@ class Batch {
     return this.each((group) => group.beginRebuild());
   }
 
-  private finish(): Promise<void> {
+  private finishAsEarlier(): Promise<void> {
+    return this.finish(false);
+  }
+
+  private finish(infersPunches = true): Promise<void> {
     return this.each(async (group) => {
-      const copied = await group.finishRebuild(this.rebuildEpoch, this.snapshotEpochs);
+      const copied = await group.finishRebuild(this.rebuildEpoch, this.snapshotEpochs, infersPunches);
       this.explorer.counts.copiedValues += copied;
     });
   }

@@ -90,7 +90,7 @@ export class Group {
   }
 
   /** Fills them as a rebuild of this epoch does. Returns the number of values that were copied. */
-  async finishRebuild(epoch: Epoch, snapshots: readonly Epoch[]): Promise<number> {
+  async finishRebuild(epoch: Epoch, snapshots: readonly Epoch[], infersPunches = true): Promise<number> {
     const { obj } = this;
     const { flavours } = obj;
     const shards = obj.placesOf(0).flatMap(({ shard, rebuilding }) => (rebuilding ? [] : [shard]));
@@ -106,7 +106,8 @@ export class Group {
         copied += (await vosShardCopy(vos, { ...copy, read: (request) => read(source, request), digests })).records;
         continue;
       }
-      const open = () => new RestoredShard({ unit, flavours, cellRecords: CELL_RECORDS, shards, read, inTurn: (work) => work() });
+      const lost = { unit, flavours, cellRecords: CELL_RECORDS, shards, read, ...(infersPunches && { snapshots: async () => snapshots }) };
+      const open = () => new RestoredShard({ ...lost, inTurn: (work) => work() });
       const [restored, outline, aggregatedTo] = [open(), open(), this.aggregatedTo];
       const outdated = () =>
         outdatedDkeys({

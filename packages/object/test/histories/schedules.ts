@@ -6,7 +6,7 @@ export const ALL_OPERATIONS: readonly Operation[] = Object.values(Op);
 /** An update, two overlapping writes, and a punch at each level. */
 export const BASIC_OPERATIONS = [Op.put, Op.across, Op.stripe, Op.punchExtent, Op.punchSingle, Op.punchDkey, Op.punchObject];
 
-const REPLACE: Event[] = ['leave', 'wipe', 'begin'];
+export const REPLACE: Event[] = ['leave', 'wipe', 'begin'];
 
 /** For histories of so many transactions. */
 export type Schedules = (transactions: number) => readonly Schedule[];
@@ -34,6 +34,14 @@ export const RETURNING: Schedules = (last) =>
         const events: Event[] = (last - point) % 2 === phase ? ['finish', 'leave'] : [away, 'begin'];
         return point < last ? events : [...events, 'begin', 'finish'];
       }),
+    ),
+  );
+
+/** Each shard aggregates what follows a snapshot on its own. Then one is rebuilt, also after that snapshot was destroyed. */
+export const AFTER_SNAPSHOTS: Schedules = (last) =>
+  Array.from({ length: last - 1 }, (_, before) => before + 1).flatMap((taken) =>
+    ([[], ['snapshot'], ['destroy']] as const).map((event) =>
+      schedule(last, (point) => (point === last ? ['aggregate', ...event, ...REPLACE, 'finish'] : point === taken ? ['snapshot'] : [])),
     ),
   );
 
@@ -97,7 +105,7 @@ export function casesOf(histories: readonly History[], losses: readonly number[]
 /** Declares the complete exploration of one class. */
 export function exploreAll(className: string): void {
   const explorer = new Explorer(className);
-  const everything = [AT_EVERY_POINT, RETURNING, EVERY_UPKEEP, EVERY_REBUILD];
+  const everything = [AT_EVERY_POINT, RETURNING, AFTER_SNAPSHOTS, EVERY_UPKEEP, EVERY_REBUILD];
   const explorations: Exploration[] = [
     { operations: ALL_OPERATIONS, length: 1, schedules: everything },
     { operations: ALL_OPERATIONS, length: 2, schedules: everything },

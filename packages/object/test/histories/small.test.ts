@@ -1,6 +1,6 @@
-import { Explorer } from './explorer.js';
+import { Explorer, subsetsOf, type Event } from './explorer.js';
 import { Op, historiesOf } from './operations.js';
-import { AT_EVERY_POINT, CLASSES, casesOf, explore } from './schedules.js';
+import { AFTER_SNAPSHOTS, AT_EVERY_POINT, CLASSES, REPLACE, casesOf, explore } from './schedules.js';
 
 const OPERATIONS = [Op.put, Op.across, Op.stripe, Op.tail, Op.punchSingle, Op.punchDkey];
 
@@ -51,6 +51,19 @@ describe.each(CLASSES)('small histories of %s', (className) => {
     expect(explorer.failures).toEqual([]);
   });
 
+  it('keep a punch through a rebuild, after a data shard has aggregated it into the end of its own dkey', async () => {
+    const explorer = new Explorer(className);
+    const histories = [
+      [[Op.put, Op.tail], [Op.punchArray], [Op.put], [Op.put]],
+      [[Op.put, Op.stripe], [Op.punchDkey], [Op.put, Op.tail], [Op.punchArray]],
+      [[Op.put, Op.tail], [Op.punchSingle], [Op.punchDkey], [Op.across]],
+      [[Op.stripe], [Op.punchDkey], [Op.putLarge, Op.tail], [Op.punchSingle]],
+    ];
+    const losses = subsetsOf(explorer.width, explorer.width - (explorer.subsets[0]?.length ?? 0));
+    for (const schedule of AFTER_SNAPSHOTS(4)) await explorer.run(casesOf(histories, losses), schedule);
+    expect(explorer.failures).toEqual([]);
+  });
+
   it('keep a write to a returning shard whose key was punched during its absence', async () => {
     const explorer = new Explorer(className);
     const histories = [Op.punchArray, Op.punchDkey, Op.punchObject].map((punch) => [[Op.stripe], [punch], [Op.across]]);
@@ -80,5 +93,22 @@ describe.each(CLASSES)('small histories of %s', (className) => {
     await explorer.run(cases, [[], ['snapshot'], ['leave', 'begin', 'finish']]);
     await explorer.run(cases, [[], [], ['encode', 'aggregate', 'leave', 'begin', 'finish']]);
     expect([explorer.failures, explorer.counts.copiedValues]).toEqual([[], 0]);
+  });
+});
+
+describe('a parity shard that 0.7.0 has rebuilt without a punch', () => {
+  const AWAY: Event[] = ['begin', 'finish', 'leave', 'begin', 'finish'];
+  it.each([
+    ['an akey', [[Op.put, Op.tail], [Op.punchArray], [Op.put], [Op.put]], [[], []], 2],
+    // The first cell misses the punch of the akey, which hides nothing there.
+    ['a dkey', [[Op.stripe], [Op.punchDkey, Op.put], [Op.tail, Op.punchArray], [Op.tail]], [['leave'], AWAY], 0],
+  ] as const)('of %s is corrected by a repair, and a rebuild infers it', async (_, history, between, lost) => {
+    const failuresAfter = async (...last: Event[]) => {
+      const explorer = new Explorer('EC_2P1G1');
+      await explorer.run(casesOf([history], [[lost]]), [[], ['snapshot'], ...between, ['aggregate', ...REPLACE, ...last]]);
+      return explorer.failures;
+    };
+    expect((await failuresAfter('finishAsEarlier'))[0]).toContain('at the end, the verifier reports');
+    expect([await failuresAfter('finishAsEarlier', 'repair'), await failuresAfter('finish')]).toEqual([[], []]);
   });
 });

@@ -34,7 +34,7 @@ export function planDkey(members: readonly Member[], rules: PlanRules): DkeyPlan
 }
 
 function planUpTo(members: readonly Member[], cut: Epoch, { snapshots, coded }: PlanRules): DkeyPlan {
-  const dkey = new DkeyUnion(members, cut);
+  const dkey = new DkeyUnion(members, cut, snapshots, coded !== undefined);
   const akeys = dkey.akeys.map((akey) => new AkeyPlan(akey, snapshots, coded));
   return { dkey, akeys, firstTorn: ascending(akeys.flatMap(({ torn }) => [...torn]))[0] };
 }

@@ -1,5 +1,6 @@
 import { EPOCH_MAX, type Epoch } from '@daos/common';
 
+import { LostPunches } from '../ec/restore/lost_punches.js';
 import { nameOf } from '../ec/restore/settled.js';
 import { ascending, groupBy, newest, overlaps, punchEpochs, uppermost, type Claim, type Member } from './members.js';
 
@@ -7,16 +8,21 @@ import { ascending, groupBy, newest, overlaps, punchEpochs, uppermost, type Clai
 export class DkeyUnion {
   readonly objectPunches: readonly Epoch[];
   readonly punches: readonly Epoch[];
+  readonly lostPunches: LostPunches;
   readonly akeys: readonly AkeyUnion[];
 
   constructor(
     readonly members: readonly Member[],
     readonly cut: Epoch,
+    readonly snapshots: readonly Epoch[],
+    isCoded: boolean,
   ) {
     this.objectPunches = ascending(members.flatMap(({ settled }) => punchEpochs(settled.object)));
     this.punches = ascending(
       members.flatMap((member) => punchEpochs(member.settled.dkey).filter((epoch) => epoch <= cut && !this.isLocalPunch(member, epoch))),
     );
+    this.lostPunches = new LostPunches(new Set(this.punches));
+    for (const { shard, isParity, settled } of members) if (!isParity && isCoded) this.lostPunches.add(shard, settled);
     const keys = new Map(members.flatMap(({ history }) => history.akeys.map(({ key }) => [nameOf(key), key] as const)));
     this.akeys = [...keys].map(([name, key]) => new AkeyUnion(this, name, key));
   }
@@ -28,7 +34,9 @@ export class DkeyUnion {
     if (hasAkeyPunch && !endsAkey(member, epoch)) return true;
     // Aggregation may have removed that akey, or its punch.
     const isContradicting = (other: Member): boolean => {
-      if (other.cell === member.cell || !other.knows(epoch)) return false;
+      // If it has aggregated that punch away, a shard cannot prove that it has received it.
+      const mayKnow = other.knows(epoch) || !other.age.isComplete || epoch <= member.age.aggregatedTo;
+      if (other.cell === member.cell || !mayKnow) return false;
       const punched = newest(punchEpochs(other.settled.dkey), epoch);
       return [...other.claims.values()].some((claims) => claims.some((claim) => punched <= claim.epoch && claim.epoch < epoch));
     };
@@ -63,6 +71,9 @@ export class AkeyUnion {
     this.punches = ascending(members.flatMap(({ settled }) => punchEpochs(settled.akeys.get(name)?.events))).filter(
       (epoch) => epoch <= cut,
     );
+    for (const { epoch, view } of dkey.lostPunches.of(name, dkey.snapshots)) {
+      if (view <= cut && newest(this.allPunches, view) < epoch) this.punches.push(epoch);
+    }
     // An akey changes the type or the record size of its values only after it was aggregated away.
     const data = this.claims.filter(({ size }) => size > 0).sort((a, b) => Number(b.epoch - a.epoch));
     const shapeOf = (claim?: Claim): number => (claim?.version.recx ? claim.size : 0);

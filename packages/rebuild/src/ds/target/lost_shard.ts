@@ -71,6 +71,7 @@ export class LostShards {
           }
         },
         inTurn: (work) => this.dkeys.run(work),
+        snapshots: async () => (await context.snapshotsOf(container)) ?? [],
       });
     const epr = { lo: 0n, hi: context.settings.epoch };
     return (await restored().hasEarlier(sources[0]?.shard ?? 0, epr)) ? undefined : restored;

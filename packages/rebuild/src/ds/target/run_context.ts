@@ -1,5 +1,6 @@
 import { DaosError, Retry, isDaosError, type Epoch, type PoolMap, type Uuid } from '@daos/common';
 import { dsContPlacement } from '@daos/container/ds';
+import { dsContSnapshots } from '@daos/container/internal';
 import type { TargetXstream } from '@daos/engine';
 import { poolPlacement, type Placement } from '@daos/placement';
 import { dsPoolChildLookup, withoutReturning, type DsPoolChild } from '@daos/pool/ds';
@@ -42,6 +43,7 @@ export class RunContext {
   private readonly stopped = new AbortController();
   /** By container; undefined: it is gone. */
   private readonly rules = new Map<Uuid, Promise<PlaceRules | undefined>>();
+  private readonly snapshots = new Map<Uuid, readonly Epoch[]>();
 
   constructor(
     readonly xs: TargetXstream,
@@ -82,6 +84,13 @@ export class RunContext {
   async placeRulesNow(container: Uuid): Promise<PlaceRules | undefined> {
     const found = await this.askService(() => dsContPlacement(this.xs, this.settings.pool, container));
     return found && { faultLevel: found.redundancyLevel, cellRecords: found.cellRecords };
+  }
+
+  /** Asked once in a run, whose sources aggregate no keys. Undefined when the container is gone. */
+  async snapshotsOf(container: Uuid): Promise<readonly Epoch[] | undefined> {
+    const found = this.snapshots.get(container) ?? (await this.askService(() => dsContSnapshots(this.xs, this.settings.pool, container)));
+    if (found) this.snapshots.set(container, found);
+    return found;
   }
 
   /** Repeats a request about a container while its service has no leader. Undefined when the container is gone. */

@@ -1,9 +1,11 @@
-import { DaosError, objectIdClass, type EpochRange, type UnitOid } from '@daos/common';
+import { DaosError, objectIdClass, type Epoch, type EpochRange, type UnitOid } from '@daos/common';
+import { isUnknownRpc } from '@daos/common/internal';
 import { vosHistoryRows, type KeyFlavours, type VosExported, type VosHistoryRow, type VosMark, type VosShardExport } from '@daos/vos';
 
 import { Erasure } from '../../../dc/ec/erasure.js';
 import { objectIdClassBits } from '../../../key_flavours.js';
 import { DkeyReader, historyOf, type Detail, type InTurn, type ReadMember } from './dkey_reader.js';
+import { readLostPunches, withPunches, type AkeyPunches } from './lost_punches.js';
 import { PartPacker } from './packer.js';
 import { restoreDkey, restoreObjectMarks } from './restore.js';
 import type { DkeyHistory } from './settled.js';
@@ -22,6 +24,8 @@ export interface LostShard {
   readonly inTurn: InTurn;
   /** A shard of parity has copies of whole stripes, too: see `restoreDkey`. */
   readonly isAllCopied?: boolean;
+  /** Those of the container, without which `LostPunches` cannot be found. */
+  readonly snapshots?: () => Promise<readonly Epoch[]>;
 }
 
 /** The same, with its place and those of the others in the group. */
@@ -33,6 +37,7 @@ interface LostMember {
   readonly read: ReadMember;
   readonly inTurn: InTurn;
   readonly isAllCopied: boolean;
+  readonly snapshots: LostShard['snapshots'];
 }
 
 type Wanted = Pick<VosShardExport, 'epr' | 'withoutData' | 'isOutline' | 'dkeys' | 'anchor'>;
@@ -52,14 +57,16 @@ export class RestoredShard {
   private readonly first: number;
 
   /** DER_DATA_LOSS when too few of the others can be read. */
-  constructor({ unit: { oid, shard, layoutVersion }, flavours, cellRecords, shards, read, inTurn, isAllCopied = false }: LostShard) {
+  constructor(lost: LostShard) {
+    const { unit, flavours, cellRecords, shards, read, inTurn, isAllCopied = false, snapshots } = lost;
+    const { oid, shard, layoutVersion } = unit;
     const objectClass = objectIdClass(oid);
     const erasure = new Erasure(objectIdClassBits(oid) >>> 24, objectClass, layoutVersion, cellRecords);
     this.first = shard - (shard % objectClass.groupSize);
     const { first } = this;
     const members = shards.map((one) => one - first).sort((a, b) => a - b);
     const readMember: ReadMember = (member, request) => read(first + member, request);
-    this.group = { erasure, flavours, lost: shard - first, members, read: readMember, inTurn, isAllCopied };
+    this.group = { erasure, flavours, lost: shard - first, members, read: readMember, inTurn, isAllCopied, snapshots };
     if (members.length < erasure.dataCells.length) {
       throw new DaosError('DATA_LOSS', `only ${members.length} shards of a group remain, but ${erasure.dataCells.length} are needed`);
     }
@@ -161,16 +168,38 @@ export class RestoredShard {
     if (tellers.length > 0 && isOthers(tellers[0])) return;
     const heads = tellers.length > 0 ? undefined : await this.headsOf(key, epr);
     if (heads && !withoutData && isOthers(members[heads.findIndex(({ dkey }) => dkey.length > 0)])) return;
+    // Without data, the epochs are those that no shard has aggregated.
+    const punches = heads && !withoutData ? await this.lostPunches(key, heads, epr) : new Map<string, Epoch[]>();
     yield* new DkeyReader(read, members, key, detail, inTurn).read(epr, (histories) => {
       const byCell = new Map(
         histories.map((history, i): [number, DkeyHistory] => {
           const head = heads?.[i];
-          return [erasure.cellAt(key, members[i] as number), head ? { ...history, object: head.object, dkey: head.dkey } : history];
+          const whole = head ? { ...withPunches(history, punches), object: head.object, dkey: head.dkey } : history;
+          return [erasure.cellAt(key, members[i] as number), whole];
         }),
       );
       const rows = restoreDkey(erasure, erasure.cellAt(key, lost), byCell, key, { isAllCopied, isOutline });
       return withoutData ? punchesIn(rows) : rows;
     });
+  }
+
+  private async lostPunches(key: Uint8Array, heads: readonly DkeyHistory[], { hi }: EpochRange): Promise<AkeyPunches> {
+    const { members, read, inTurn, snapshots } = this.group;
+    async function* outline(index: number): AsyncGenerator<DkeyHistory> {
+      const member = members[index] as number;
+      let anchor: Uint8Array | undefined;
+      do {
+        const request = { epr: { lo: 0n, hi }, dkeys: [key], ...(anchor && { anchor }) };
+        const part = await read(member, { ...request, isOutline: true }).catch((error: unknown) => {
+          // An engine of 0.7.0 serves no outlines.
+          if (!isUnknownRpc(error)) throw error;
+          return read(member, request);
+        });
+        yield historyOf(vosHistoryRows(part));
+        anchor = part.next;
+      } while (anchor);
+    }
+    return snapshots ? inTurn(() => readLostPunches({ heads, outline, snapshots })) : new Map();
   }
 
   /** What became of the object and a dkey from the beginning, as each member has it. */
