@@ -16,16 +16,23 @@ const PACKAGES = {
   nvme: 'nvme-cli',
 } as const;
 
-/** Runs a system program without a shell and without the caller's environment, and returns its output. DER_IO, DER_NONEXIST. */
-export async function runTool(program: keyof typeof PACKAGES, args: readonly string[], timeoutMs = 0): Promise<Buffer> {
+/** Below the time after which the helper's caller gives up. */
+const TIMEOUT_MS = 240_000;
+
+/**
+ * Runs a system program without a shell and without the caller's environment, and returns its output. After `timeoutMs` it fails, also if the
+ * kernel keeps the program from ending; 0 is no limit. DER_IO, DER_NONEXIST.
+ */
+export async function runTool(program: keyof typeof PACKAGES, args: readonly string[], timeoutMs = TIMEOUT_MS): Promise<Buffer> {
+  const signal = timeoutMs > 0 ? AbortSignal.timeout(timeoutMs) : undefined;
   try {
-    const running = promisify(execFile)(program, args, { env: { PATH: SYSTEM_PATH }, encoding: 'buffer', timeout: timeoutMs });
+    const running = promisify(execFile)(program, args, { env: { PATH: SYSTEM_PATH }, encoding: 'buffer', signal });
     running.child.stdin?.end();
     return (await running).stdout;
   } catch (cause) {
-    const { code, stderr, killed } = cause as { code?: unknown; stderr?: Buffer; killed?: boolean };
+    const { code, stderr } = cause as { code?: unknown; stderr?: Buffer };
     if (code === 'ENOENT') throw new DaosError('NONEXIST', `${program} is missing: install the package ${PACKAGES[program]}`, { cause });
-    const why = killed ? `no result after ${timeoutMs} ms` : String(stderr ?? '').trim() || errorMessage(cause);
+    const why = code === 'ABORT_ERR' ? `no result after ${timeoutMs} ms: see the kernel's log` : String(stderr ?? '').trim() || errorMessage(cause);
     throw new DaosError('IO', `${[program, ...args].join(' ')} failed: ${why.replaceAll(/\s*\n\s*/g, ' ')}`, { cause });
   }
 }

@@ -45,7 +45,8 @@ export async function runScmPrepare(context: VerbContext): Promise<VerbResult> {
     const missing = count - namespaces.length;
     const size = String(Math.floor(availableBytes / missing / align) * align);
     for (let left = missing; left > 0; left--) {
-      await runTool('ndctl', ['create-namespace', '--region', dev, '--mode', 'fsdax', ...(left > 1 ? ['--size', size] : [])]);
+      // Its time grows with the size.
+      await runTool('ndctl', ['create-namespace', '--region', dev, '--mode', 'fsdax', ...(left > 1 ? ['--size', size] : [])], 0);
     }
   }
   return runScmScan({ ...context, options: { socket: context.options['socket'] } });
