@@ -2,7 +2,7 @@ import { mkdirSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
-import { errorMessage, unsignedOption } from '@daos/gurt';
+import { unsignedOption } from '@daos/gurt';
 import { Command, InvalidArgumentError, Option } from 'commander';
 
 import { withInterruption } from './measure/interruption.js';
@@ -13,6 +13,7 @@ import { CHECKOUT, conditionsOf } from './release/conditions.js';
 import { headline } from './release/headline.js';
 import { renderPages } from './release/pages.js';
 import { PARTS, type Settings } from './release/parts.js';
+import { measureRepeats } from './release/repeats.js';
 import { PART_NAMES, loadResults, saveResult, type PartName, type PartResult, type Sample } from './release/results.js';
 
 /** The files of all rounds have to fit into the default pool. */
@@ -22,6 +23,7 @@ const FLAGS: Record<keyof Settings, string> = { rounds: '--rounds', scale: '--sc
 
 interface Options extends Settings {
   readonly parts: readonly PartName[];
+  readonly repeats: number;
   readonly timeout: number;
   readonly dir: string;
   readonly results: string;
@@ -33,6 +35,7 @@ export async function main(argv: readonly string[]): Promise<void> {
   const options = new Command('release_perf')
     .description('Measures this checkout beside CephFS, RADOS and MinIO, and rewrites the figures of the performance page and the READMEs.')
     .option('--parts <list>', 'comma-separated parts to measure; the others keep their saved results', listOf(PART_NAMES), [...PART_NAMES])
+    .option('--repeats <n>', 'times that all parts are measured, with new systems', unsignedOption(InvalidArgumentError, 1), 3)
     .option(
       '--rounds <n>',
       'rounds on the same processes: the first is new, the others are warm',
@@ -46,7 +49,9 @@ export async function main(argv: readonly string[]): Promise<void> {
     .option('--dir <dir>', 'directory on the disk to measure', existingDirectory, tmpdir())
     .option('--results <dir>', 'directory in which each part is saved when it ends', join(CHECKOUT, 'build', 'performance'))
     .option('--pages <dir>', 'checkout whose pages are rewritten', existingDirectory, CHECKOUT)
-    .addOption(new Option('--render-only', 'only rewrite the pages from the saved results').conflicts(['parts', ...Object.keys(FLAGS)]))
+    .addOption(
+      new Option('--render-only', 'only rewrite the pages from the saved results').conflicts(['parts', 'repeats', ...Object.keys(FLAGS)]),
+    )
     .parse([...argv])
     .opts<Options>();
   const failed = options.renderOnly ? [] : await withInterruption((signal) => measureParts(options, signal));
@@ -66,22 +71,19 @@ async function measureParts(options: Options, signal: AbortSignal): Promise<Part
   if (missing.size > 0) throw new Error(`not on the PATH: ${[...missing].join(', ')}; install them, or select other --parts`);
   renderPages(options.pages, {});
   mkdirSync(options.results, { recursive: true });
-  const failed: PartName[] = [];
-  for (const name of options.parts) {
-    try {
-      const result = await measurePart(name, options, signal);
+  return measureRepeats({
+    ...options,
+    signal,
+    measure: (name, isReversed) => measurePart(name, { ...options, isReversed }, signal),
+    save: (name, result) => {
       saveResult(options.results, name, result);
       progress(`${name}: saved after ${result.seconds.toFixed(0)} s`);
-    } catch (error) {
-      signal.throwIfAborted();
-      progress(`${name} has failed: ${errorMessage(error)}`);
-      failed.push(name);
-    }
-  }
-  return failed;
+    },
+    warn: progress,
+  });
 }
 
-async function measurePart(name: PartName, options: Options, signal: AbortSignal): Promise<PartResult> {
+async function measurePart(name: PartName, options: Options & { readonly isReversed: boolean }, signal: AbortSignal): Promise<PartResult> {
   const part = PARTS[name];
   const startMs = performance.now();
   const settings = part.settings.map((setting) => `${FLAGS[setting]} ${options[setting]}`).join(' ');

@@ -17,6 +17,7 @@ const TARGETS = 2;
 const JOB_PROGRAMS = ['tar', 'diff', 'git', 'sqlite3', 'fio', 'fusermount3'];
 const OBJECTS = { engines: 3, inFlight: 16, classes: 'none,RP_3', workloads: 'write-4k,read-4k,write-1m,read-1m' };
 const S3_OBJECTS = { small: 6000, large: 48 };
+const S3_DISKS = 4;
 const OVERWRITES = 14_400;
 
 export interface Settings {
@@ -27,6 +28,8 @@ export interface Settings {
 }
 
 interface Run extends Settings {
+  /** The peer goes first. */
+  readonly isReversed: boolean;
   readonly dir: string;
   readonly timeoutSeconds: number;
   readonly signal: AbortSignal;
@@ -42,6 +45,7 @@ interface Part {
 }
 
 const ceph = (): string => `Ceph ${versionOf('ceph-osd')}`;
+const S3 = { programs: ['minio'], settings: ['rounds', 'scale'], peer: () => `MinIO ${versionOf('minio')}` } as const;
 const MOUNT = { programs: JOB_PROGRAMS, settings: ['rounds', 'scale'] } as const;
 
 export const PARTS: Readonly<Record<PartName, Part>> = {
@@ -54,7 +58,8 @@ export const PARTS: Readonly<Record<PartName, Part>> = {
     measure: (run) => measureMount('cephfs', cephfsPlace(run.dir, run.signal), run),
   },
   objects: { programs: CEPH_PROGRAMS, settings: ['seconds', 'warmUp'], peer: ceph, measure: measureObjects },
-  s3: { programs: ['minio'], settings: ['rounds', 'scale'], peer: () => `MinIO ${versionOf('minio')}`, measure: measureS3 },
+  s3: { ...S3, measure: (run) => measureS3(run) },
+  's3-disks': { ...S3, measure: (run) => measureS3(run, S3_DISKS) },
   aggregation: { programs: [], settings: ['rounds', 'scale', 'seconds', 'warmUp'], measure: measureAggregation },
 };
 
@@ -78,7 +83,8 @@ function measureMount(system: string, place: Place, run: Run): Promise<void> {
 
 async function measureObjects(run: Run): Promise<void> {
   const [classes, workloads] = [listOf(REDUNDANCIES)(OBJECTS.classes), listOf(WORKLOADS)(OBJECTS.workloads)];
-  for await (const record of measureCosts({ ...run, ...OBJECTS, classes, workloads, peers: listOf(PEERS)('daos,rados') }, run.signal)) {
+  const peers = inTurn(listOf(PEERS)('daos,rados'), run.isReversed);
+  for await (const record of measureCosts({ ...run, ...OBJECTS, classes, workloads, peers }, run.signal)) {
     const title = workloads.find(({ name }) => name === record.workload)?.title;
     const row = { id: `${record.workload} ${record.class}`, name: `${title}${record.class === 'none' ? '' : ', three replicas'}` };
     for (const [round, value] of [record.cold_ops_per_s, record.ops_per_s].entries()) {
@@ -87,9 +93,10 @@ async function measureObjects(run: Run): Promise<void> {
   }
 }
 
-async function measureS3(run: Run): Promise<void> {
-  for (const system of ['daos', 'minio'] as const) {
-    await withServer(SERVERS[system], { dir: run.dir }, async (client) => {
+async function measureS3(run: Run, disks?: number): Promise<void> {
+  for (const server of inTurn(['daos', 'minio'] as const, run.isReversed)) {
+    const system = disks === undefined ? server : `${server}-disks`;
+    await withServer(SERVERS[server], { dir: run.dir, disks }, async (client) => {
       for (let round = 0; round < run.rounds; round++) {
         run.signal.throwIfAborted();
         const rates = await runWorkloads(client, scaled(S3_OBJECTS, run), `${round}`);
@@ -111,6 +118,10 @@ async function measureAggregation(run: Run): Promise<void> {
       run.report({ system, round, id: 'seconds', name: 'Measured time, s', value: measured.seconds });
     }
   }
+}
+
+export function inTurn<T>(items: readonly T[], isReversed: boolean): readonly T[] {
+  return isReversed ? items.toReversed() : items;
 }
 
 function scaled<K extends string>(sizes: Readonly<Record<K, number>>, { scale }: Settings): Record<K, number> {

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, readFileSync, renameSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-export const PART_NAMES = ['default', 'async', 'cephfs', 'objects', 's3', 'aggregation'] as const;
+export const PART_NAMES = ['default', 'async', 'cephfs', 'objects', 's3', 's3-disks', 'aggregation'] as const;
 export type PartName = (typeof PART_NAMES)[number];
 
 /** One figure of one system in one round. Round 0 has new processes. */
@@ -10,6 +10,8 @@ export interface Sample {
   readonly name: string;
   readonly system: string;
   readonly round: number;
+  /** Each starts new systems. Default: 0. */
+  readonly repeat?: number;
   readonly value: number;
 }
 
@@ -21,7 +23,9 @@ export interface PartResult {
   readonly peer: string;
   /** The options that affect this part. */
   readonly settings: string;
-  /** CPU use of the host just before the part. */
+  /** Default: 1. */
+  readonly repeats?: number;
+  /** The highest CPU use of the host just before a repeat of the part. */
   readonly busyCores: number;
   readonly seconds: number;
   readonly samples: readonly Sample[];
