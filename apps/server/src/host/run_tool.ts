@@ -32,7 +32,8 @@ export async function runTool(program: keyof typeof PACKAGES, args: readonly str
   } catch (cause) {
     const { code, stderr } = cause as { code?: unknown; stderr?: Buffer };
     if (code === 'ENOENT') throw new DaosError('NONEXIST', `${program} is missing: install the package ${PACKAGES[program]}`, { cause });
-    const why = code === 'ABORT_ERR' ? `no result after ${timeoutMs} ms: see the kernel's log` : String(stderr ?? '').trim() || errorMessage(cause);
+    const why =
+      code === 'ABORT_ERR' ? `no result after ${timeoutMs} ms: see the kernel's log` : String(stderr ?? '').trim() || errorMessage(cause);
     throw new DaosError('IO', `${[program, ...args].join(' ')} failed: ${why.replaceAll(/\s*\n\s*/g, ' ')}`, { cause });
   }
 }

@@ -10,7 +10,18 @@ import { Group, describe } from './group.js';
 import { CELL_RECORDS, FURTHER_WRITES, nameOf, type History } from './operations.js';
 
 /** `destroy`: all snapshots. `aggregateFirst`: one rank alone. `leave`: the lost cells go out of service. `wipe`: they lose all they have. `begin`, `finish`: the two ends of their rebuild. `finishAsEarlier`: without inferring punches, as 0.7.0 does. */
-export type Event = 'snapshot' | 'destroy' | 'encode' | 'aggregate' | 'aggregateFirst' | 'leave' | 'wipe' | 'begin' | 'finish' | 'finishAsEarlier' | 'repair';
+export type Event =
+  | 'snapshot'
+  | 'destroy'
+  | 'encode'
+  | 'aggregate'
+  | 'aggregateFirst'
+  | 'leave'
+  | 'wipe'
+  | 'begin'
+  | 'finish'
+  | 'finishAsEarlier'
+  | 'repair';
 
 /** The events before the first transaction, and after each. */
 export type Schedule = readonly (readonly Event[])[];

@@ -50,7 +50,12 @@ export class LostPunches {
       for (const epoch of ascending([...creations, ...layers.keys()])) {
         while ((ends[at] as Epoch) <= epoch) at++;
         const end = ends[at] as Epoch;
-        const life = lives.get(`${shard} ${end}`) ?? { first: epoch, last: epoch, end, endsLocally: !real.has(end) && !this.common.has(end) };
+        const life = lives.get(`${shard} ${end}`) ?? {
+          first: epoch,
+          last: epoch,
+          end,
+          endsLocally: !real.has(end) && !this.common.has(end),
+        };
         if (epoch < life.first) life.first = epoch;
         if (epoch > life.last) life.last = epoch;
         lives.set(`${shard} ${end}`, life);
