@@ -19,6 +19,7 @@ const POLL_MS = 1000;
 const STARTED_MS = 30_000;
 const AGGREGATED_MS = 90_000;
 const CLASSES = ['S1', 'S2', 'SX'];
+const REDUNDANT_CLASSES = ['RP_2G1', 'RP_2G2', 'EC_2P1G1'];
 const STORES = 48;
 const KEYS = 6;
 const WRITERS = 8;
@@ -27,6 +28,7 @@ const INTERRUPTED = 'interrupted';
 /** What the owner of the container does and checks. */
 class Owner {
   private readonly oids: ObjectId[] = [];
+  classes = CLASSES;
   private generation = 0;
   private snapshot: { readonly epoch: Epoch; readonly generation: number } | undefined;
   /** Whether each transaction was acknowledged. */
@@ -38,7 +40,7 @@ class Owner {
   async write(): Promise<void> {
     const container = await this.open();
     while (this.oids.length < STORES)
-      this.oids.push((await container.kvCreate({ class: CLASSES[this.oids.length % CLASSES.length] ?? '' })).oid);
+      this.oids.push((await container.kvCreate({ class: this.classes[this.oids.length % this.classes.length] ?? '' })).oid);
     const [old, keys] = [keysOf(this.generation), keysOf(++this.generation)];
     await Promise.all(
       this.stores(container).flatMap((kv) => [...old.map((key) => kv.remove(key)), ...keys.map((key) => kv.put(key, key))]),
@@ -61,6 +63,11 @@ class Owner {
     await Promise.race(writes);
     strike();
     await Promise.allSettled(writes);
+  }
+
+  async repair(): Promise<void> {
+    const container = await this.open();
+    for (const oid of this.oids) await container.objOpen(oid, { mode: 'rw' }).repair({ force: true });
   }
 
   async check(): Promise<void> {
@@ -105,6 +112,21 @@ class Steps {
     private readonly thread: Client['thread'],
     private readonly owner: Owner,
   ) {}
+
+  /** Before the first write: the objects get redundancy, although their container promises none. */
+  async mirror(): Promise<void> {
+    this.owner.classes = REDUNDANT_CLASSES;
+    // While one of two ranks is back, an empty spare is in service beside it.
+    this.cluster.expectsDamage = true;
+  }
+
+  /** As the runbook says for a rank that is lost for good. Then it checks the data. */
+  salvage(): Promise<void> {
+    return this.thread.run(async () => {
+      await this.owner.repair();
+      await this.owner.check();
+    });
+  }
 
   write(): Promise<void> {
     return this.thread.run(() => this.owner.write());

@@ -21,6 +21,15 @@ describe('a container without redundancy', () => {
   ])('gets all its data back from a rank that %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));
 
   it.each([
+    ['together', 'mirror write snapshot write fail:1 fail:2 rebuild'],
+    ['in the order of their failures', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild'],
+    ['in the other order', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:2 rebuild'],
+    ['alone, and a repair follows', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild salvage'],
+  ])('gets objects back that have lost too many shards, when their ranks return %s', async (_, steps) =>
+    expect(await play(steps)).toEqual({ refusals: [] }),
+  );
+
+  it.each([
     ['whose data it has given up before another failure', 'write fail:2 rebuild write aggregate fail:1 rebuild reintegrate:1 rebuild'],
     ['whose reintegration an extension has interrupted', 'fail:1 rebuild write reintegrate:1 write extend write postpone'],
   ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));

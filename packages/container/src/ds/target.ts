@@ -457,8 +457,13 @@ export function dsContPlacement(xs: TargetXstream, pool: Uuid, container: Uuid):
 }
 
 /** Asks the leader. DER_NONEXIST when the container is gone. */
+export function dsContHealth(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<ContHealth> {
+  return xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container });
+}
+
+/** Asks the leader. DER_NONEXIST when the container is gone. */
 export async function dsContIsUnclean(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<boolean> {
-  const { isUnclean, healthyVersion } = await xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container });
+  const { isUnclean, healthyVersion } = await dsContHealth(xs, pool, container);
   // it has recovered only under a map that this target does not have yet
   return isUnclean || healthyVersion > dsPoolChildLookup(xs, pool).mapVersion;
 }

@@ -32,7 +32,7 @@ export async function auditTarget(xs: Xstream, { pool, containers, map, mapVersi
 
 /**
  * Whether a redundancy group has had more failures since the map version than its class tolerates. Rebuild found no source for such
- * a group, and reintegration makes this target's shard equal to the empty ones. Unreplicated objects simply stay.
+ * a group, so its shards in service may be empty. Unreplicated objects simply stay.
  */
 export function isGroupLost(placement: Placement, unit: UnitOid, { since, faultLevel }: Omit<ContainerAudit, 'uuid'>): boolean {
   if (isUnreplicated(unit)) return false;

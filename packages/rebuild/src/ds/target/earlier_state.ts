@@ -5,6 +5,7 @@ import type { ShardPlace } from '@daos/placement';
 import { vosShardMaxWrite, type VosShardDigests, type VosShardDigestsRequest } from '@daos/vos';
 
 import { REBUILD_DIGESTS, REBUILD_MISSING, type MissingShardMessage } from '../../rpc.js';
+import type { LostGroups } from './lost_groups.js';
 import { isUnreplicated, witnessesOfOwn } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { scanObjects } from './scan.js';
@@ -47,13 +48,13 @@ type Refill = (shards: readonly MissingShardMessage[]) => Promise<void>;
  * Deletes the earlier state of objects that were deleted while this target was away. One that clients have written since the run's epoch
  * is refilled instead, because its earlier state may have changed the effect of those writes.
  */
-export async function forgetMissing(context: RunContext, refill: Refill): Promise<void> {
+export async function forgetMissing(context: RunContext, lostGroups: LostGroups, refill: Refill): Promise<void> {
   const { placement, self, settings } = context;
   const asked = new Map<string, Asked>();
   await scanObjects(context, async (container, { oid: unit, since }, rules) => {
     if (since > settings.epoch || isUnreplicated(unit)) return;
     const witnesses = witnessesOfOwn(placement, unit, self, rules);
-    if (witnesses.length === 0) return;
+    if (witnesses.length === 0 || (await lostGroups.has(container, unit))) return;
     const key = `${container} ${witnesses[0]?.targetId}`;
     const of = asked.get(key) ?? { container, shards: [] };
     asked.set(key, of);

@@ -30,6 +30,7 @@ import { ShardSalvage } from '../salvage/shard_salvage.js';
 import { ClientWatch } from './client_watch.js';
 import { digestsAt, forgetMissing, mayHaveEarlierState } from './earlier_state.js';
 import { readList } from './list_calls.js';
+import { LostGroups } from './lost_groups.js';
 import { LostShards, SourceLost } from './lost_shard.js';
 import { OutdatedCells } from './outdated_cells.js';
 import { isUnreplicated } from './placement_plan.js';
@@ -64,6 +65,7 @@ export class Pull {
   private readonly salvageReads: ShardReads;
   private readonly outlineReads: ShardReads;
   private readonly lost: LostShards;
+  private readonly lostGroups: LostGroups;
   private readonly outdated: OutdatedCells;
   private readonly verifier: CopyVerifier;
   /** Of the shards that are being filled, over all attempts. */
@@ -83,6 +85,7 @@ export class Pull {
     this.salvageReads = new ShardReads(xs, pool, run, clients);
     this.outlineReads = new ShardReads(xs, pool, run, clients, REBUILD_READ_OUTLINE);
     this.lost = new LostShards(context);
+    this.lostGroups = new LostGroups(context);
     this.outdated = new OutdatedCells(context);
     this.verifier = new CopyVerifier(context);
   }
@@ -99,7 +102,7 @@ export class Pull {
       if (this.failure) throw this.failure;
     };
     const works = [lists.readAll({ read: (sourceId, from) => readList(context, sourceId, from), take, signal: context.signal })];
-    if (mayHaveEarlierState(context)) works.push(forgetMissing(context, take));
+    if (mayHaveEarlierState(context)) works.push(forgetMissing(context, this.lostGroups, take));
     await Promise.all(works.map((work) => work.catch(onFailure)));
     await Promise.all(this.copying);
     this.turns.end();
@@ -321,16 +324,19 @@ export class Pull {
     const { counts, settings } = context;
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
     const retry = context.patience();
+    const unit = { oid, shard: shard.shard, layoutVersion: shard.layoutVersion };
+    const onlyAdds = await this.lostGroups.has(shard.container, unit);
     const copied = this.copied.get(shard) ?? new CopiedDkeys();
-    this.copied.set(shard, copied);
+    // The result is meant to differ from the source, so it is not verified against that.
+    if (!onlyAdds) this.copied.set(shard, copied);
     const { digests: _digests, outdated: _outdated, ...uncompared } = from;
     const { records, bytes } = await vosShardCopy(vos, {
-      ...(copied.replacesAll ? { ...uncompared, settled: settings.epoch } : from),
+      ...(onlyAdds || copied.replacesAll ? { ...uncompared, settled: onlyAdds ? 0n : settings.epoch } : from),
       read: (request) => {
         if (!request.anchor && !request.withoutData) copied.add(request.dkeys);
         return from.read(request);
       },
-      oid: { oid, shard: shard.shard, layoutVersion: shard.layoutVersion },
+      oid: unit,
       flavours: flavoursOf(oid),
       epoch: settings.epoch,
       inTurn: (work) => this.turns.run(work),
