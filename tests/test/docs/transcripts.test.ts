@@ -13,7 +13,7 @@ const RUN_ELSEWHERE: readonly (readonly [page: string, test: string, headings?: 
   ['docs/getting-started/quickstart.md', 'test/docs/printed_commands.long.test.ts'],
   ['docs/getting-started/go.md', 'test/bindings/go.long.test.ts', /^Install/, 2],
   ['docs/getting-started/replacing-minio.md', 'src/compose.ts'],
-  ['docs/getting-started/several-disks.md', 'test/local/move_to_disks.long.test.ts', /^Move an existing/],
+  ['docs/operations/moving-to-disks.md', 'test/local/move_to_disks.long.test.ts', /^Move an existing/],
   ['docs/operations/backup.md', 'test/history/failover.long.test.ts', /^(Back up every night|A standby|Fail)/, 17],
   ['docs/operations/deployment.md', 'test/deploy.long.test.ts'],
   ['docs/operations/recovery.md', 'src/runbook.ts'],

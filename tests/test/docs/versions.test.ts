@@ -60,7 +60,7 @@ it('the last column of the table of versions is what this release supports', asy
     const exported = await load(project, file);
     supported[row] = rangeOf(names.flatMap((name) => exported[name]));
   }
-  const [table = ''] = /^\| Protocol or schema .*(\n\|.*)+/m.exec(read('docs/operations/upgrade.md')) ?? [];
+  const [table = ''] = /^\| Protocol or schema .*(\n\|.*)+/m.exec(read('docs/reference/versions.md')) ?? [];
   const rows = [...table.matchAll(/^\| (.+?) \|.* (\S+) \|$/gm)].map(([, name, last]) => [name, last]);
   expect(Object.fromEntries(rows)).toEqual(supported);
 });
@@ -69,5 +69,5 @@ it('the table of feature levels is that of the code', () => {
   const rows = FEATURE_LEVELS.map(
     (row) => `| ${[row.level, row.version, row.serves, row.enables || 'none', row.shardLayout].join(' | ')} |`,
   );
-  expect(read('docs/operations/upgrade.md').match(/^\| \d+ \|.*/gm)).toEqual(rows);
+  expect(read('docs/reference/versions.md').match(/^\| \d+ \|.*/gm)).toEqual(rows);
 });

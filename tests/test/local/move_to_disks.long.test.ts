@@ -59,7 +59,7 @@ async function shell(script: string, system?: LocalService): Promise<string> {
 }
 
 function blocksOfPage(): string[] {
-  const sections = readFileSync(join(WORKSPACE, 'docs/getting-started/several-disks.md'), 'utf8').split(/^## /m);
+  const sections = readFileSync(join(WORKSPACE, 'docs/operations/moving-to-disks.md'), 'utf8').split(/^## /m);
   const section = sections.find((text) => text.startsWith('Move an existing system'))!;
   const local = section
     .replace(/\/var\/lib|\/mnt/g, dir)
