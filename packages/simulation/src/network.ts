@@ -57,7 +57,7 @@ class BusyLinks {
   private readonly lastMs: number[] = [];
   /** So many places are in use: there are few, and none when all messages have arrived. */
   private count = 0;
-  private allUntilMs = -Infinity;
+  allUntilMs = -Infinity;
 
   /** When a message arrives that is sent now and would do so at `atMs`: no earlier than the one before it. */
   arrival(nowMs: number, to: number, atMs: number): number {
@@ -99,6 +99,11 @@ export class SimNetwork<M> {
   /** Shapes all links that are not shaped on their own. */
   shapeAll(shape: Partial<LinkShape>): void {
     this.shape = { ...this.shape, ...shape };
+  }
+
+  /** When the last message that was sent so far arrives. One that a slow link has delayed holds up all behind it, also after that fault. */
+  get busyUntilMs(): number {
+    return this.busy.reduce((last, links) => Math.max(last, links.allUntilMs), -Infinity);
   }
 
   /** Puts a condition on; the returned function takes it off. */

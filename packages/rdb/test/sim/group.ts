@@ -3,7 +3,7 @@ import { generateFaults, type Fault, type FaultPlan, type LinkShape, type Scenar
 
 import type { RaftParams } from '../../src/index.js';
 
-/** Faults begin and last until here at most ... */
+/** Faults begin and last until here at most, or until the messages that they have delayed arrive ... */
 const FAULTS_MS = 3000;
 const FAULT_MS_MAX = 800;
 /** ... and this much later the database has taken writes again: some elections, each with a vote that may be split. */
@@ -134,9 +134,10 @@ export function groupScenario<M>(name: string, start: (simulation: Simulation<M>
       simulation.network.shapeAll(group.link);
       const system = start(simulation, { ...group, elected: followElections(simulation, group.names) });
       await simulation.runAsync(FAULTS_MS);
+      const calmMs = Math.max(FAULTS_MS, simulation.network.busyUntilMs);
       const wanted = system.writes + WRITES_WANTED;
       while (system.writes < wanted) {
-        if (simulation.nowMs >= FAULTS_MS + RECOVERY_MS) throw new Error(`no writes within ${RECOVERY_MS} ms after the last fault`);
+        if (simulation.nowMs >= calmMs + RECOVERY_MS) throw new Error(`no writes within ${RECOVERY_MS} ms after the last fault`);
         await simulation.runAsync(simulation.nowMs + 100);
       }
       system.check();

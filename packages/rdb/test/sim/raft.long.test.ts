@@ -15,6 +15,10 @@ describe('RDB on Raft, simulated', () => {
     TIMEOUT_MS,
   );
 
+  it.each([4505, 6883, 9322])('goes on when a slow link between its only two members has emptied (seed %i)', async (firstSeed) => {
+    await runSeeds({ scenario: changingRaftScenario, firstSeed, seeds: 1 });
+  });
+
   it(
     'is so too while replicas come and go',
     async () => {
