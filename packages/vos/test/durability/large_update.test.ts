@@ -1,4 +1,4 @@
-import { BioFile, type WriteRun } from '@daos/bio';
+import { BIO_BLOCK_BYTES, BioFile, type WriteRun } from '@daos/bio';
 import { FaultyIo, MemoryIo } from '@daos/bio/testing';
 import { Cond } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
@@ -17,7 +17,9 @@ class WatchedIo extends FaultyIo {
   isSparse = true;
   writtenBytes = 0;
   writebacks = 0;
+  /** Those with data. A timer adds others, for the generation in the superblock. */
   flushes = 0;
+  private hasUnflushedData = false;
   barrier: Promise<void> | undefined;
 
   isAllocated(): boolean {
@@ -34,10 +36,12 @@ class WatchedIo extends FaultyIo {
   }
 
   override async write(runs: readonly WriteRun[], sync: boolean): Promise<void> {
+    const hasData = this.hasUnflushedData || runs.some(({ offset, length }) => offset + length > BIO_BLOCK_BYTES);
+    this.hasUnflushedData = hasData && !sync;
     await super.write(runs, false);
     for (const { length } of runs) this.writtenBytes += length;
     if (!sync) return;
-    this.flushes++;
+    if (hasData) this.flushes++;
     await this.barrier;
     await super.write([], true);
   }
