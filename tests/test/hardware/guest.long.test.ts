@@ -167,5 +167,13 @@ const obstacle = whyNoGuest();
     expect(next).toMatchObject({ rank: old.rank, ctrlr: { dev_state: 'NEW' } });
     await guest.run(`dmg storage replace nvme --host localhost --old-uuid ${old.uuid} --new-uuid ${next.uuid}`);
     await until(async () => /disabled=0[^]*Rebuild done[^]*Data redundancy: normal/.test(await guest.run('dmg pool query tank')));
+    await until(async () => !(await guest.run('dmg system query --verbose')).includes('SSD'));
+  });
+
+  step('reads the files from the new SSD alone', async () => {
+    await setFaulty(await deviceOf(ssds.first));
+    await guest.run('umount /mnt/home');
+    await mount();
+    expect(await changedFiles()).toBe('');
   });
 });
