@@ -9,7 +9,7 @@ import { isInstalled } from '../mounts.js';
 const UNPACKED = join(CI_CACHE, 'guest');
 const SOURCES = join(WORKSPACE, 'tests/src/guest');
 const BOOT_MODULES = ['virtio_pci', 'virtio_blk', 'virtio_console', 'ext4', '9pnet_virtio', '9p', 'overlay'];
-const DEVICE_MODULES = ['nvme', 'nfit', 'nd_pmem', 'uio_pci_generic', 'fuse', 'dummy'];
+const DEVICE_MODULES = ['nvme', 'nfit', 'nd_pmem', 'uio_pci_generic', 'vfio_pci', 'fuse', 'dummy'];
 const EMPTY_DIRECTORIES = ['dev', 'proc', 'sys', 'run', 'mnt', 'root', 'etc/daos', 'var/log'];
 const SHARED_DIRECTORIES = ['tmp', 'var/cache/node'];
 const TEXT_FILES = {

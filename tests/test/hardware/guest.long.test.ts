@@ -170,6 +170,16 @@ const obstacle = whyNoGuest();
     await until(async () => !(await guest.run('dmg system query --verbose')).includes('SSD'));
   });
 
+  step('gives a running engine a further SSD, once that is blank', async () => {
+    const { second, unlisted } = ssds;
+    await guest.run(`sed -i 's/"${second.pciAddress}"/&,"${unlisted.pciAddress}"/' /etc/daos/daos_server.yml`);
+    const add = `dmg storage nvme-add-device --host-list localhost --engine-index 1 --pci-address ${unlisted.pciAddress}`;
+    await guest.run(`mkfs.ext4 -q ${nodeOf(unlisted)}`);
+    expect(await guest.attempt(add)).toMatchObject({ code: 1, stderr: expect.stringContaining('give up its data with') });
+    await guest.run(`wipefs --all ${nodeOf(unlisted)}; ${add}`);
+    expect((await deviceOf(unlisted)).ctrlr.dev_state).toBe('NEW');
+  });
+
   step('reads the files from the new SSD alone', async () => {
     await setFaulty(await deviceOf(ssds.first));
     await guest.run('umount /mnt/home');
