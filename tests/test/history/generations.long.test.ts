@@ -222,7 +222,14 @@ it('the last close frees no file whose orphan record is gone', async () => {
   expect(await array.getSize()).toBe(4n);
 });
 
-it.each(['completed', 'aborted'])('a buffered write to a file that a rollback restores waits until that is %s', async (end) => {
+// While a rollback runs, the last modification of a file with many chunks is only estimated.
+it.each([
+  ['completed', 1],
+  ['aborted', 1],
+  ['completed', 9000],
+] as const)('a buffered write to a file that a rollback restores waits until that is %s, with %i chunks', async (end, chunks) => {
+  await dfs.remove('/a');
+  await dfs.writeFile('/a', 'good'.repeat(chunks), { class: 'S1', chunkSize: 4 });
   await using mounted = mount('close');
   const { vfs, open } = mounted;
   const { file } = await open('a');
@@ -238,11 +245,11 @@ it.each(['completed', 'aborted'])('a buffered write to a file that a rollback re
     synced = Promise.resolve(vfs.fsync(file))
       .then(() => 'stored', String)
       .finally(() => (isOver = true));
-    await until(() => isOver || commits.mock.calls.length >= 3);
+    await until(() => isOver || commits.mock.calls.length >= 4);
     commits.mockRestore();
     await (end === 'aborted' ? abortRewrite(owner, stable) : endRewrite(owner));
   });
-  const wanted = end === 'aborted' ? ['stored', 'food'] : [expect.stringContaining('rolled back'), 'restored'];
+  const wanted = end === 'aborted' ? ['stored', `food${'good'.repeat(chunks - 1)}`] : [expect.stringContaining('rolled back'), 'restored'];
   expect([await synced, await stored('a')]).toEqual(wanted);
 });
 

@@ -1,5 +1,5 @@
 import type { Lease, Transaction, TxOptions } from '@daos/client';
-import { DaosError, isDaosError, objectIdEquals, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
+import { Cond, DaosError, isDaosError, objectIdEquals, objectIdToKey, type Epoch, type ObjectId } from '@daos/common';
 import { LruMap, systemClock } from '@daos/gurt';
 
 import { directoryEpochs, keepDirectoryTimes } from '../../directory_times.js';
@@ -18,6 +18,8 @@ import { Conflict, type Commit, type Committed, type EntryName, type EntryWrite,
 
 /** Keeping a directory's mtime conflicts with every other change there, so it is given up after so many attempts. */
 const KEPT_TIMES_ATTEMPTS_MAX = 2;
+/** No name has a slash. */
+const ABSENT_DKEY = Buffer.from('/absent');
 const LINK_LEASES_MAX = 1024;
 /** A transaction that keeps conflicting with others is restarted for this long. */
 const RESTARTS_MS = 60_000;
@@ -31,6 +33,29 @@ export class CommitWriter {
 
   async commit(commit: Commit): Promise<Committed> {
     const generation = this.store.fs.container.generation?.id;
+    for (let wasWritable = false; ; wasWritable = true) {
+      try {
+        return await this.runWithinQuota(commit, generation);
+      } catch (error) {
+        if (!(error instanceof Conflict) || commit.untouched.length === 0) throw error;
+        // During a rollback, the last modification of a file may be overestimated. So the conflict counts only between two such checks.
+        await this.checkWritable();
+        if (wasWritable) throw error;
+      }
+    }
+  }
+
+  /** Fails as a modification does during a rollback or restore, and modifies nothing. */
+  private async checkWritable(): Promise<void> {
+    const { store } = this;
+    try {
+      await store.object(store.superblockOid).punchDkey(undefined, ABSENT_DKEY, { flags: Cond.PUNCH });
+    } catch (error) {
+      if (isDaosError(error, 'BUSY', 'NO_HDL', 'STALE')) throw error;
+    }
+  }
+
+  private async runWithinQuota(commit: Commit, generation: Epoch | undefined): Promise<Committed> {
     try {
       return await this.run(commit, true, generation);
     } catch (error) {
