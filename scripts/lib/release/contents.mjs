@@ -15,7 +15,9 @@ export const PACKAGES = [
     unit: 'daos_server',
     user: 'daos_server',
     needsLmdb: true,
-    recommends: ['e2fsprogs', 'ndctl', 'nvme-cli'],
+    recommends: ['e2fsprogs'],
+    // A host without a mirror could not install the package if these were recommended.
+    suggests: ['ndctl', 'nvme-cli'],
     programs: [
       program('daos_server', 'server', 8),
       tool('daos_server_helper', 'server', 8),

@@ -18,14 +18,14 @@ export function hasDpkg() {
 /**
  * Packs a tree; returns the file. `quick`: compresses nothing.
  * @param {string} root
- * @param {{ name: string, summary: string, unit?: string, user?: string, depends?: string[], recommends?: string[], hasLibraries?: boolean }} definition
+ * @param {{ name: string, summary: string, unit?: string, user?: string, depends?: string[], recommends?: string[], suggests?: string[], hasLibraries?: boolean }} definition
  * @param {string} version
  * @param {string} release
  * @param {{ quick?: boolean | undefined }} [options]
  */
 export function makeDeb(
   root,
-  { name, summary, unit, user, depends = [], recommends = [], hasLibraries },
+  { name, summary, unit, user, depends = [], recommends = [], suggests = [], hasLibraries },
   version,
   release,
   { quick = false } = {},
@@ -42,6 +42,7 @@ export function makeDeb(
     Priority: 'optional',
     // A Node.js that was installed otherwise does as well.
     ...(name === 'daos-node' ? {} : { Recommends: ['daos-node | nodejs (>= 20.17)', ...recommends].join(', ') }),
+    ...(suggests.length > 0 && { Suggests: suggests.join(', ') }),
     Depends: [...systemLibrariesOf(root), ...depends].join(', '),
     Description: `${summary}\n DAOS keeps objects, key-value stores and files on many servers.`,
   };
