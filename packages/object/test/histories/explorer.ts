@@ -21,7 +21,8 @@ export type Event =
   | 'begin'
   | 'finish'
   | 'finishAsEarlier'
-  | 'repair';
+  | 'repair'
+  | 'forget';
 
 /** The events before the first transaction, and after each. */
 export type Schedule = readonly (readonly Event[])[];
@@ -168,6 +169,11 @@ class Batch {
   private leave(): Promise<void> {
     const shift = this.rebuilds++;
     return this.each((group, { lost }) => group.leave(lost.map((cell) => (cell + shift) % group.cells.length)));
+  }
+
+  /** The lost cells lose the last transaction. */
+  private forget(): Promise<void> {
+    return this.each((group, { lost }) => group.discardAfter(lost, this.points.at(-2) as Epoch));
   }
 
   private wipe(): Promise<void> {

@@ -78,6 +78,11 @@ export class Group {
     this.obj.absent = cells.map((cell) => this.shardOf(cell));
   }
 
+  async discardAfter(cells: readonly number[], epoch: Epoch): Promise<void> {
+    for (const shard of cells.map((cell) => this.shardOf(cell)))
+      await this.vos(shard).discard({ lo: epoch + 1n, hi: EPOCH_MAX }, this.unit(shard));
+  }
+
   async wipe(): Promise<void> {
     for (const shard of this.obj.absent) await this.vos(shard).objectDelete(this.unit(shard));
   }

@@ -96,6 +96,14 @@ describe.each(CLASSES)('small histories of %s', (className) => {
   });
 });
 
+describe.each([Op.punchDkey, Op.punchArray])('a $name that only one data shard has received', (punch) => {
+  it.each([[[]], [['aggregate']]] as const)('is completed by a repair, after %j', async (events) => {
+    const explorer = new Explorer('EC_2P1G1');
+    await explorer.run(casesOf([[[Op.stripe], [punch]]], [[1, 2]]), [[], ['snapshot'], ['forget', ...events, 'repair']]);
+    expect(explorer.failures).toEqual([]);
+  });
+});
+
 describe('a parity shard that 0.7.0 has rebuilt without a punch', () => {
   const AWAY: Event[] = ['begin', 'finish', 'leave', 'begin', 'finish'];
   it.each([

@@ -71,7 +71,8 @@ export class AkeyUnion {
     this.punches = ascending(members.flatMap(({ settled }) => punchEpochs(settled.akeys.get(name)?.events))).filter(
       (epoch) => epoch <= cut,
     );
-    for (const { epoch, view } of dkey.lostPunches.of(name, dkey.snapshots)) {
+    const knows = (shard: number, epoch: Epoch): boolean => members.some((member) => member.shard === shard && member.knows(epoch));
+    for (const { epoch, view } of dkey.lostPunches.of(name, dkey.snapshots, knows)) {
       if (view <= cut && newest(this.allPunches, view) < epoch) this.punches.push(epoch);
     }
     // An akey changes the type or the record size of its values only after it was aggregated away.

@@ -11,6 +11,7 @@ export type AkeyPunches = ReadonlyMap<string, readonly Epoch[]>;
 
 /** The writes to an akey in one shard that the same punch hides. */
 interface Life {
+  readonly shard: number;
   first: Epoch;
   last: Epoch;
   /** That punch; EPOCH_MAX if there is none. */
@@ -51,6 +52,7 @@ export class LostPunches {
         while ((ends[at] as Epoch) <= epoch) at++;
         const end = ends[at] as Epoch;
         const life = lives.get(`${shard} ${end}`) ?? {
+          shard,
           first: epoch,
           last: epoch,
           end,
@@ -68,15 +70,16 @@ export class LostPunches {
     return [...this.lives].flatMap(([name, lives]) => ([...lives.values()].some(({ endsLocally }) => endsLocally) ? [name] : []));
   }
 
-  of(name: string, snapshots: readonly Epoch[]): LostPunch[] {
+  /** `knows`: whether a shard has received the modifications up to an epoch. */
+  of(name: string, snapshots: readonly Epoch[], knows: (shard: number, epoch: Epoch) => boolean = () => true): LostPunch[] {
     const lives = [...(this.lives.get(name)?.values() ?? [])];
     return lives
       .filter(({ endsLocally }) => endsLocally)
       .flatMap(({ last, end }) => {
         const epoch = newest([last, newest(snapshots, end - 1n)]) + 1n;
         const view = ascending(snapshots).find((snapshot) => snapshot >= end) ?? EPOCH_MAX - 1n;
-        // A real punch has reached every shard.
-        return lives.some((life) => life.first < epoch && life.end > view) ? [] : [{ epoch, view }];
+        // A real punch has reached every shard that knows of its time.
+        return lives.some((life) => life.first < epoch && life.end > view && knows(life.shard, end)) ? [] : [{ epoch, view }];
       });
   }
 }
