@@ -29,6 +29,8 @@ const INTERRUPTED = 'interrupted';
 class Owner {
   private readonly oids: ObjectId[] = [];
   classes = CLASSES;
+  /** Whether it opens an unclean container by force, instead of giving up the data of the ranks that are out. */
+  forces = false;
   private generation = 0;
   private snapshot: { readonly epoch: Epoch; readonly generation: number } | undefined;
   /** Whether each transaction was acknowledged. */
@@ -38,7 +40,7 @@ class Owner {
 
   /** Replaces the keys of all stores by others. */
   async write(): Promise<void> {
-    const container = await this.open();
+    const container = await (this.forces ? this.pool.contOpen(LABEL, { mode: 'rw', force: true }) : this.open());
     while (this.oids.length < STORES)
       this.oids.push((await container.kvCreate({ class: this.classes[this.oids.length % this.classes.length] ?? '' })).oid);
     const [old, keys] = [keysOf(this.generation), keysOf(++this.generation)];
@@ -118,6 +120,12 @@ class Steps {
     this.owner.classes = REDUNDANT_CLASSES;
     // While one of two ranks is back, an empty spare is in service beside it.
     this.cluster.expectsDamage = true;
+  }
+
+  /** Before the first write: two replicas, which may never disagree. Later writes leave the container unclean. */
+  async replicate(): Promise<void> {
+    this.owner.classes = ['RP_2G1'];
+    this.owner.forces = true;
   }
 
   /** As the runbook says for a rank that is lost for good. Then it checks the data. */

@@ -31,6 +31,7 @@ describe('a container without redundancy', () => {
 
   it.each([
     ['whose data it has given up before another failure', 'write fail:2 rebuild write aggregate fail:1 rebuild reintegrate:1 rebuild'],
+    ['whose replicas were rebuilt before another failure', 'replicate write fail:1 rebuild write aggregate fail:2 rebuild'],
     ['whose reintegration an extension has interrupted', 'fail:1 rebuild write reintegrate:1 write extend write postpone'],
   ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));
 });
