@@ -67,9 +67,11 @@ describe('the device under the data files of an engine', () => {
 
   it('counts the I/O errors of all targets and becomes faulty when there are too many', async () => {
     for (const target of [0, 1]) for (const bytes of [SMALL, LOGGED, LARGE]) await write(target, bytes);
+    // A bad block counts once, however often it is read.
+    for (let i = 0; i < ERRORS_MAX; i++) await write(i % 2, LARGE + 1 + i);
     await engine.xs.onTargets('probe.readsFail', true);
     for (let i = 0; i < ERRORS_MAX; i++) {
-      await expect(read(i % 2, LARGE)).rejects.toMatchObject({ der: 'NVME_IO', detail: expect.not.stringMatching('FAULTY') });
+      await expect(read(i % 2, LARGE + 1 + i)).rejects.toMatchObject({ der: 'NVME_IO', detail: expect.not.stringMatching('FAULTY') });
     }
     await until(() => events.length === ERRORS_MAX);
     expect(new Set(events)).toEqual(new Set([DEVICE_MEDIA_ERROR]));
