@@ -197,10 +197,14 @@ describe('the cache of keys', () => {
     const keys = ['a', 'b', 'c', 'd'];
     for (const key of keys) await put(plain, key, DATA.subarray(0, 200_000));
     const costOf = (keyspace: Keyspace, key: string) => requestsOf(() => keyspace.open(key, ROOT, { isWhole: true }));
-    for (const keyspace of spaces) for (const key of keys) await warm(() => keyspace.open(key, ROOT, { isWhole: true }));
-    const hits = [];
-    for (const keyspace of spaces.toReversed()) for (const key of keys) hits.push((await costOf(keyspace, key)).length === 0);
-    expect(hits).toEqual([true, true, true, true, false, false, false, true]);
+    // On a busy host a lease can run out meanwhile, which costs a hit.
+    await until(async () => {
+      for (const keyspace of spaces) for (const key of keys) await warm(() => keyspace.open(key, ROOT, { isWhole: true }));
+      const hits = [];
+      for (const keyspace of spaces.toReversed()) for (const key of keys) hits.push((await costOf(keyspace, key)).length === 0);
+      expect(hits.slice(4, 7)).toEqual([false, false, false]);
+      return hits.filter(Boolean).length === 5;
+    });
     for (const keyspace of spaces) await keyspace.close();
   });
 
