@@ -165,7 +165,7 @@ const VALUE = Buffer.alloc(300_001, 'stored');
     expect(output.get('daos_server')).not.toContain('format required');
     await expect(dmg('storage format')).rejects.toThrow('systemctl start daos_server_helper');
     await startHelper();
-    await expect(dmg('storage format')).rejects.toThrow(/already.formatted|running .* system/);
+    await expect(dmg('storage format')).rejects.toThrow(/already.formatted|running (.* )?system/);
     await until(() => /engines of this server have joined/.test(output.get('daos_server') ?? ''), 100);
     expect((await storedValue()).equals(VALUE)).toBe(true);
   });
