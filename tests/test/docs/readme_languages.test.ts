@@ -43,7 +43,7 @@ describe('the English and the Chinese README', () => {
   });
 
   it('have the same commands and the same program', () => {
-    expect(english.blocks).toHaveLength(2);
+    expect(english.blocks).toHaveLength(4);
     expect(chinese.blocks).toEqual(english.blocks);
   });
 
