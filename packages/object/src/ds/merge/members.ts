@@ -151,6 +151,17 @@ export function ascending(epochs: Iterable<Epoch>): Epoch[] {
   return [...new Set(epochs)].sort((a, b) => Number(a - b));
 }
 
+/** An index into ascending epochs; their number if there is none. */
+export function firstNotBelow(epochs: readonly Epoch[], epoch: Epoch): number {
+  let low = 0;
+  for (let high = epochs.length; low < high;) {
+    const middle = (low + high) >>> 1;
+    if ((epochs[middle] as Epoch) < epoch) low = middle + 1;
+    else high = middle;
+  }
+  return low;
+}
+
 /** 0 if there is none. */
 export function newest(epochs: readonly Epoch[], upTo?: Epoch): Epoch {
   return epochs.reduce((most, epoch) => (epoch > most && (upTo === undefined || epoch <= upTo) ? epoch : most), 0n);

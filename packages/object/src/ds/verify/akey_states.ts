@@ -3,6 +3,7 @@ import type { VosVersion } from '@daos/vos';
 
 import { over, type Piece } from '../ec/restore/pieces.js';
 import type { Events, Layer } from '../ec/restore/settled.js';
+import { firstNotBelow } from '../merge/members.js';
 
 /** What a shard shows of a key at one of the epochs that are verified. */
 export interface KeyState {
@@ -63,14 +64,4 @@ export function uppermost(layers: readonly (readonly Piece[])[]): readonly Piece
   if (layers.length <= 1) return layers[0] ?? [];
   const half = layers.length >> 1;
   return over(uppermost(layers.slice(half)), uppermost(layers.slice(0, half)));
-}
-
-function firstNotBelow(views: readonly Epoch[], epoch: Epoch): number {
-  let low = 0;
-  for (let high = views.length; low < high;) {
-    const middle = (low + high) >>> 1;
-    if ((views[middle] as Epoch) < epoch) low = middle + 1;
-    else high = middle;
-  }
-  return low;
 }

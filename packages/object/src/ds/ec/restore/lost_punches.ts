@@ -2,7 +2,7 @@ import { EPOCH_MAX, type Epoch } from '@daos/common';
 import type { VosMark } from '@daos/vos';
 import { MINOR_PUNCH } from '@daos/vos/internal';
 
-import { ascending, newest, punchEpochs } from '../../merge/members.js';
+import { ascending, firstNotBelow, groupBy, newest, punchEpochs } from '../../merge/members.js';
 import { dkeyEvents, unionOfEvents } from './events.js';
 import { nameOf, settle, type DkeyHistory, type SettledDkey } from './settled.js';
 
@@ -73,15 +73,27 @@ export class LostPunches {
   /** `knows`: whether a shard has received the modifications up to an epoch. */
   of(name: string, snapshots: readonly Epoch[], knows: (shard: number, epoch: Epoch) => boolean = () => true): LostPunch[] {
     const lives = [...(this.lives.get(name)?.values() ?? [])];
-    return lives
-      .filter(({ endsLocally }) => endsLocally)
-      .flatMap(({ last, end }) => {
-        const epoch = newest([last, newest(snapshots, end - 1n)]) + 1n;
-        const view = ascending(snapshots).find((snapshot) => snapshot >= end) ?? EPOCH_MAX - 1n;
-        // A real punch has reached every shard that knows of its time.
-        return lives.some((life) => life.first < epoch && life.end > view && knows(life.shard, end)) ? [] : [{ epoch, view }];
-      });
+    const local = lives.filter(({ endsLocally }) => endsLocally);
+    if (local.length === 0) return [];
+    const views = ascending(snapshots);
+    const shards = [...groupBy(lives, ({ shard }) => shard)].map(([shard, own]) => ({ shard, lastEndBefore: lastEnds(own) }));
+    return local.flatMap(({ last, end }) => {
+      const next = firstNotBelow(views, end);
+      const epoch = newest([last, views[next - 1] ?? 0n]) + 1n;
+      const view = views[next] ?? EPOCH_MAX - 1n;
+      // A real punch has reached every shard that knows of its time.
+      return shards.some(({ shard, lastEndBefore }) => lastEndBefore(epoch) > view && knows(shard, end)) ? [] : [{ epoch, view }];
+    });
   }
+}
+
+/** Returns a search for the last end of the lives that begin before an epoch; 0 if there is none. */
+function lastEnds(lives: readonly Life[]): (epoch: Epoch) => Epoch {
+  const inOrder = lives.toSorted((a, b) => Number(a.first - b.first));
+  const firsts = inOrder.map(({ first }) => first);
+  let latest = 0n;
+  const ends = inOrder.map(({ end }) => (latest = newest([latest, end])));
+  return (epoch) => ends[firstNotBelow(firsts, epoch) - 1] ?? 0n;
 }
 
 /** The data shards of one dkey, of a group without parity. */
