@@ -38,6 +38,8 @@ export class Quorum {
   private readonly set: DiskSet;
   /** The working disks of which the servers have last said that they serve. */
   private confirmed = '';
+  /** Why the last request for the servers' report has failed. */
+  private reportFailure: string | undefined;
 
   constructor(private readonly servers: DiskServers) {
     this.set = servers.set;
@@ -52,6 +54,8 @@ export class Quorum {
     let [askedMs, told, awaited] = [-Infinity, '', servers.running];
     const what = (): string =>
       awaited.length > 0 ? `the engine of ${listOf(awaited.map((slot) => set.name(slot)))} to join` : `pool ${POOL_LABEL}`;
+    const whatAndWhy = (): string =>
+      this.reportFailure === undefined ? what() : `${what()} (cannot query the quorum: ${inDiskTerms(this.reportFailure, set)})`;
     using ranks = await servers.connect();
     const isServing = async (): Promise<boolean> => {
       awaited = await servers.unjoined(ranks, servers.running);
@@ -68,7 +72,7 @@ export class Quorum {
     servers.isRecovering = consent.resumes;
     const onWait = (step: string, next: string): Promise<void> => this.record(step, next);
     await new RollbackWait(ranks.client, servers.signal, (step) => servers.host.onStep(inDiskTerms(step, set)), onWait)
-      .retrying(() => ranks.until(what, isServing))
+      .retrying(() => ranks.until(whatAndWhy, isServing))
       .finally(() => (servers.isRecovering = false));
     set.verdict = undefined;
   }
@@ -93,7 +97,11 @@ export class Quorum {
     // A server that is about to be restarted would count as lost.
     if (servers.formatted.some((slot) => !servers.running.includes(slot))) return 'unknown';
     using ranks = await Ranks.connect(servers.host.folder.controlConfig, servers.signal, servers.addressesOf(servers.running));
-    const report = await systemRecover(ranks.client, { dryRun: true }, REPORT).catch(() => undefined);
+    this.reportFailure = undefined;
+    const report = await systemRecover(ranks.client, { dryRun: true }, REPORT).catch((error: unknown) => {
+      this.reportFailure = errorMessage(error);
+      return undefined;
+    });
     if (report?.obstacle === '') servers.presentRanks = report.presentRanks;
     if (!report || report.lostRanks.some((rank) => servers.running.some((slot) => set.member(slot).rank === rank))) return 'unknown';
     const slotsOf = (some: readonly number[]): number[] => servers.running.filter((slot) => some.includes(set.member(slot).rank ?? -1));
