@@ -9,6 +9,7 @@ export { hedged, type HedgeRules } from './hedged.js';
 export { ancestorsOf, successionBegin, successionFinish, successionRevert } from './pool_map/pool_map_succession.js';
 export { isExcluded, isInService, isReplaced, isReturning, isServing } from './pool_map/target_status.js';
 export { isExtraProperty, isQuotaProperty } from './property/container_property.js';
+export { incompleteLabel, isIncompleteLabel } from './property/label.js';
 
 /** Stands for the host of a rank whose address is not known. It is never dialed, and for older clients the kernel refuses it. */
 export const UNKNOWN_HOST = '255.255.255.255';

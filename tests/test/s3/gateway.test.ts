@@ -4,7 +4,7 @@ import { connect } from 'node:net';
 import { join } from 'node:path';
 import { text } from 'node:stream/consumers';
 
-import { dfsMount } from '@daos/dfs';
+import { dfsContCreate, dfsMount } from '@daos/dfs';
 import { until } from '@daos/gurt/testing';
 import type { Credentials } from '@daos/s3/testing';
 
@@ -22,6 +22,17 @@ describe('through S3', () => {
     expect([await historyOf(), await keys()]).toEqual([['d/k deleted*', 'd/k=two', 'd/k=one'], []]);
     await bucket.delete('d/k', marker);
     expect(String(await dfs.readFile('/d/k'))).toBe('two');
+  });
+
+  it('a container that a clone or a restore is filling is no bucket', async () => {
+    const label = 'incomplete.0c7f5a52-3b1e-4d6a-9f08-52e7c1d4b9a3';
+    await dfsContCreate(pool, { label });
+    expect(String((await gateway.send('GET /')).body).match(/(?<=<Name>)[^<]+/g)).not.toContain(label);
+    expect([await gateway.outcome(`GET /${label}`), await gateway.outcome(`PUT /${label}`)]).toEqual([
+      '404 NoSuchBucket',
+      '400 InvalidBucketName',
+    ]);
+    await pool.contDestroy(label);
   });
 
   describe('access', () => {

@@ -1,6 +1,7 @@
 import type { Container, Pool, PropValues, Snapshot } from '@daos/client';
 import { uuidOfCopy } from '@daos/client/internal';
 import { CONTAINER_PROPERTIES, DaosError, isDaosError, uuidGenerate, type Epoch, type Uuid } from '@daos/common';
+import { incompleteLabel } from '@daos/common/internal';
 import { ContextError, describeError } from '@daos/control';
 import type { CommonSnapshot } from '@daos/dfs/internal';
 import { assert } from '@daos/gurt';
@@ -19,11 +20,6 @@ import { ORIGINAL_QUOTAS, quotasText } from './quotas.js';
 const OWNER_ONLY_ACL: readonly string[] = ['A::OWNER@:rwdtTaAo'];
 /** Set last: they make the container usable, and may take away the caller's access. The original may have exceeded its quota. */
 const FINAL_PROPERTIES = ['root_oids', 'acl', 'owner', 'group', 'quota', 'total_quota', 'snap_schedule'];
-
-/** The label of a container until it is complete. */
-export function incompleteLabel(uuid: Uuid): string {
-  return `incomplete.${uuid}`;
-}
 
 interface Draft {
   readonly container: Container;

@@ -1,6 +1,7 @@
 // What one user has configured in a bucket goes on in the name of another.
 import type { Identity } from '../access/identity.js';
 import type { Bucket } from '../buckets/bucket.js';
+import { isBucketLabel } from '../buckets/buckets.js';
 import { decodeEnvelope, encodeEnvelope, subjectOf } from '../buckets/settings.js';
 import type { Administration } from './administration.js';
 import { grantsIn } from './stored_grants.js';
@@ -21,7 +22,7 @@ export function handOverGrants(admin: Administration, label: string, handover: G
       if (isFormer && !grant.isSuspended && (await admin.grants.isSealed(grant, subject))) await issue(to);
     }
   };
-  return admin.buckets.use(label, work, { isPassing: true });
+  return isBucketLabel(label) ? admin.buckets.use(label, work, { isPassing: true }) : Promise.resolve();
 }
 
 async function renameInPolicy({ grants }: Administration, bucket: Bucket, { from, to }: GrantHandover): Promise<void> {

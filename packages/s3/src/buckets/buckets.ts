@@ -3,6 +3,7 @@ import { setTimeout } from 'node:timers/promises';
 
 import type { Pool } from '@daos/client';
 import { DaosError, isDaosError, isLabel } from '@daos/common';
+import { isIncompleteLabel } from '@daos/common/internal';
 import { isDfsError } from '@daos/dfs';
 import type { CacheBudget } from '@daos/dfs/keyspace';
 import { errorMessage, getLogger } from '@daos/gurt';
@@ -141,13 +142,14 @@ export class Buckets {
 
 /** S3's rules, for a new bucket. */
 export function checkBucketName(name: string): void {
+  if (isIncompleteLabel(name)) throw new S3Error('InvalidBucketName', 'The name is reserved for a container that is being copied.');
   if (/^[a-z0-9][a-z0-9.-]{1,61}[a-z0-9]$/.test(name) && !/\.[.-]|-\./.test(name) && !isIP(name) && isLabel(name)) return;
   const rule = 'A bucket name has 3 to 63 lowercase letters, digits, dots and hyphens, and is neither an IP address nor a UUID.';
   throw new S3Error('InvalidBucketName', rule);
 }
 
-function isBucketLabel(label: string): boolean {
-  return isLabel(label) && /^[A-Za-z0-9][\w.-]*$/.test(label) && label !== KEYS_CONTAINER;
+export function isBucketLabel(label: string): boolean {
+  return isLabel(label) && /^[A-Za-z0-9][\w.-]*$/.test(label) && label !== KEYS_CONTAINER && !isIncompleteLabel(label);
 }
 
 function noSuchBucket(label: string): S3Error {
