@@ -224,6 +224,45 @@ it(
 );
 
 it(
+  'the previous release serves a scrubbed pool until its upgrade, and then refuses it and leaves it intact',
+  async () => {
+    const previous = chosen ?? (await oldCheckout(PREVIOUS_COMMIT, { isBundled: true }));
+    const mixed = await startReplicated(previous);
+    const oid = await mixed.runClient(previous, STORE);
+    const restartAs = async (checkout: string): Promise<void> => {
+      await mixed.dmg('system', 'stop');
+      await Promise.all([0, 1, 2].map((server) => mixed.stopServer(server)));
+      mixed.checkouts.fill(checkout);
+      for (const server of [0, 1, 2]) mixed.startServer(server);
+    };
+    const serveAs = async (checkout: string): Promise<void> => {
+      await restartAs(checkout);
+      await mixed.untilHealthy();
+      expect(await mixed.runClient(checkout, countIntact(oid))).toBe('100');
+    };
+    const lastScrub = (): Promise<string> => mixed.dmg('pool', 'scrub', '--query', 'tank');
+
+    await serveAs(WORKSPACE);
+    await mixed.dmg('pool', 'scrub', '--wait', 'tank');
+    const scrubbed = await lastScrub();
+    expect(scrubbed).toMatch(/done/);
+    await serveAs(previous);
+    await serveAs(WORKSPACE);
+    expect(await lastScrub()).toBe(scrubbed);
+
+    expect(await mixed.dmg('pool', 'upgrade', 'tank')).toContain('succeeded');
+    const version = async (): Promise<unknown> => /version=\d+/.exec(await mixed.dmg('pool', 'query', 'tank'))?.[0];
+    const before = await version();
+    await restartAs(previous);
+    await until(async () => (await mixed.dmg('pool', 'query', 'tank')).includes('DER_DF_INCOMPT'), 1000);
+    await expect(mixed.runClient(previous, countIntact(oid))).rejects.toThrow(/DER_DF_INCOMPT/);
+    await serveAs(WORKSPACE);
+    expect([await version(), await lastScrub()]).toEqual([before, scrubbed]);
+  },
+  25 * MINUTE_MS,
+);
+
+it(
   'a system of 0.6.0 refuses new clients and a new server, and is upgraded offline',
   async () => {
     const old = await oldCheckout(REFUSED_COMMIT, { isBundled: true });

@@ -1,9 +1,9 @@
 /** What a pool's engines and stored formats support. Each level includes the lower ones. The numbers are stored and sent. */
-export const FeatureLevel = { BASE: 1, LEASES: 2, QUOTAS: 3, BOUNDS: 4, CHANGE_LOG: 5, UNDO: 6 } as const;
+export const FeatureLevel = { BASE: 1, LEASES: 2, QUOTAS: 3, BOUNDS: 4, CHANGE_LOG: 5, UNDO: 6, SUCCESSION: 7 } as const;
 export type FeatureLevel = (typeof FeatureLevel)[keyof typeof FeatureLevel];
 
 /** The level of this release. */
-export const FEATURE_LEVEL: FeatureLevel = FeatureLevel.UNDO;
+export const FEATURE_LEVEL: FeatureLevel = FeatureLevel.SUCCESSION;
 /** Pools store their level from this one on. A lower one is derived from what is stored. */
 export const RECORDED_LEVEL_MIN: FeatureLevel = FeatureLevel.UNDO;
 
@@ -45,6 +45,7 @@ const ROWS: Readonly<Record<FeatureLevel, FeatureLevelRow>> = {
     enables: 'a recorded feature level, bounded files in copies',
     shardLayout: 6,
   },
+  7: { version: '0.8.0', serves: 'scrubs that compare all copies, recovery without a quorum', enables: 'replacing a rank', shardLayout: 6 },
 };
 
 /** In ascending order. `dmg pool upgrade`, the status of a pool and the manual's table follow it. */

@@ -3,11 +3,21 @@ import { mkdir, rename, rm } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
 import { isDaosError, uuidGenerate } from '@daos/common';
-import { RpcStatusError, poolQuery, replaceProblem, systemReplace, systemReplaceWait, systemRetire } from '@daos/control';
+import { FeatureLevel } from '@daos/common/internal';
+import {
+  RpcStatusError,
+  poolQuery,
+  poolUpgrade,
+  replaceProblem,
+  systemReplace,
+  systemReplaceWait,
+  systemRetire,
+  type ControlClient,
+} from '@daos/control';
 import { assert, errorMessage, syncFolder } from '@daos/gurt';
 
 import { POOL_LABEL } from '../storage/defaults.js';
-import { poolNames } from '../storage/pools.js';
+import { poolNames, queryPools } from '../storage/pools.js';
 import { deviceWarnings } from './device_warnings.js';
 import type { DiskServers } from './disk_servers.js';
 import type { DiskSet } from './disk_set.js';
@@ -19,6 +29,9 @@ import { RESUME_NAME, writeProblem } from './probe.js';
 import { STEP, type Ranks } from './ranks.js';
 import { faultyRanks } from './report.js';
 import { inDiskTerms, replaceCommand } from './wording.js';
+
+/** A query waits 10 s for a disk that has just failed. */
+const LEVEL_QUERY_MS = 30_000;
 
 /**
  * Replaces and adds disks while the system serves. The labels record each step, so `fill` completes whatever was interrupted.
@@ -123,7 +136,11 @@ export class DiskChanges {
     const old = replaces[known.indexOf(rank)] ?? slot;
     const force = set.problems.has(old) || (await this.failedSlots()).has(old);
     // `checkNewDisk` has compared the sizes.
-    await systemReplace(client, { rank, successor, force, overcommit: true }, STEP);
+    const begin = (): Promise<unknown> => systemReplace(client, { rank, successor, force, overcommit: true }, STEP);
+    await begin().catch(async (error: unknown) => {
+      if (!(await this.upgradePools(client))) throw error;
+      await begin();
+    });
     const status = await systemReplaceWait(client, (text) => this.onProgress(inDiskTerms(text, set)), servers.signal);
     if (status.state === 'none') throw new Error('the replacement was cancelled: run the command again');
     if (status.state === 'blocked') {
@@ -137,6 +154,17 @@ export class DiskChanges {
     const unknown = failed.filter((each) => !status.ranks.includes(each));
     if (unknown.length > 0) await systemRetire(client, { ranks: unknown.join() }, STEP);
     return replaceProblem(status);
+  }
+
+  /** For pools of 0.7.0, which refuses the labels by now anyway. False if none needed it. */
+  private async upgradePools(client: ControlClient): Promise<boolean> {
+    const pools = await queryPools(client, LEVEL_QUERY_MS);
+    const older = pools.filter(({ info }) => (info?.featureLevel ?? Infinity) < FeatureLevel.SUCCESSION);
+    for (const { name } of older) {
+      this.tell(`upgrading pool ${name}, which the replacement needs; earlier versions cannot open it afterwards`);
+      await poolUpgrade(client, name, STEP);
+    }
+    return older.length > 0;
   }
 
   /** A pool that was created on some of the disks stays there. */

@@ -1,11 +1,12 @@
-import { SystemReplaceReq } from '@daos/proto/mgmt/replace';
+import { PoolReplaceResp, SystemReplaceReq, SystemReplaceReq_Action as Action } from '@daos/proto/mgmt/replace';
 
 import type { ServerContext } from '../../src/context.js';
 import type { CallContext } from '../../src/grpc/chain.js';
 import { PoolLocks } from '../../src/mgmt/pools/locks.js';
 import { storeRecovery } from '../../src/mgmt/recover/record.js';
-import { planned } from '../../src/mgmt/replace/command.js';
+import { planned, replaceRank } from '../../src/mgmt/replace/command.js';
 import { PoolSteps } from '../../src/mgmt/replace/pool_steps.js';
+import { Replacer } from '../../src/mgmt/replace/replacer.js';
 import { lastSuccession, neighborsOf, refuseSuccessor, storeSuccession } from '../../src/system/succession.js';
 import { SystemDb } from '../../src/system/system_db.js';
 import { SystemOp } from '../../src/system/system_state.js';
@@ -60,6 +61,20 @@ describe('the record of a replacement', () => {
   it('knows the neighbors of a successor at each level', () => {
     expect(neighborsOf(db.state, 3)).toEqual([[0], [0, 1]]);
   });
+});
+
+it('stores no replacement that a pool refuses, as one below feature level 7 does', async () => {
+  await db.addPool({ ...makePool('old'), state: 'Ready' });
+  const context = { ms: { requireLeader: () => db } } as unknown as ServerContext;
+  const { ask } = PoolSteps.prototype;
+  PoolSteps.prototype.ask = async () => PoolReplaceResp.fromPartial({ state: 'refused', detail: 'run dmg pool upgrade old' });
+  try {
+    const request = SystemReplaceReq.fromPartial({ action: Action.START, rank: 0, successor: 3, overcommit: true });
+    await expect(replaceRank(context, new Replacer(context))(request, {} as CallContext)).rejects.toThrow('dmg pool upgrade old');
+    expect(lastSuccession(db.state)).toBeUndefined();
+  } finally {
+    PoolSteps.prototype.ask = ask;
+  }
 });
 
 describe('a pool that does not respond', () => {

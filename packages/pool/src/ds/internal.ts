@@ -31,3 +31,4 @@ export function dsPoolAcceptRollback(xs: Xstream, pool: Uuid, options: RollbackO
 export { dsPoolSvcScrub } from './membership/client.js';
 export type { PoolDamage, PoolScrub } from './service/pool_scrub.js';
 export { DamageState, ScrubAction, type PoolDeviceErrors, type PoolScrubCounts, type PoolScrubRun } from '../scrub_rpc.js';
+export { MAP_FLAG_LEVELS, raiseLevelFor } from './level/formats.js';

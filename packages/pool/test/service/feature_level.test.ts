@@ -22,6 +22,7 @@ const POOL_0_3: Records = { array_bounds_v1: '' };
 const UNCHECKED: Records = { array_bounds_v1: '01000000' };
 const POOL_0_4: Records = { array_bounds_v1: '02000000' };
 const POOL_0_7: Records = { ...POOL_0_4, feature_level: '06000000' };
+const POOL_0_8: Records = { ...POOL_0_4, feature_level: '07000000' };
 
 let fixture: ServiceFixture;
 let sent: string[];
@@ -68,6 +69,7 @@ it.each([
   [4, 5, POOL_0_4],
   [5, 6, POOL_0_4],
   [4, 5, POOL_0_7],
+  [6, 6, POOL_0_7],
 ])('finds level %i in a pool with a shard of layout %i and %j, and upgrades it', async (featureLevel, layout, records) => {
   await create(records);
   expect(await status(layout)).toEqual({ featureLevel, upgradeFeatureLevel: FEATURE_LEVEL, shardUpgrade: 'needed' });
@@ -90,10 +92,25 @@ it('records the level only when all shards have been migrated', async () => {
   expect(await fixture.service.read(recordedLevel)).toBe(0);
 });
 
-it('serves a pool of level 6, and refuses one of a later release', async () => {
+it('waits for a dead rank only if shards are migrated', async () => {
+  const unreachable: Failures = { POOL_TGT_LEVEL: 'UNREACH', POOL_TGT_UPGRADE: 'UNREACH' };
+  await create(POOL_0_4);
+  fixture.dead.add(1);
+  await expect(upgrade(unreachable)).rejects.toMatchObject({ der: 'UNREACH' });
+  await fixture.remove();
   await create(POOL_0_7);
+  fixture.dead.add(1);
+  await upgrade(unreachable);
+  expect(await fixture.service.read(recordedLevel)).toBe(FEATURE_LEVEL);
+});
+
+it.each([
+  [6, POOL_0_7],
+  [7, POOL_0_8],
+])('serves a pool of level %i, and refuses one of a later release', async (level, records) => {
+  await create(records);
   await fixture.restart();
-  expect(await fixture.replica.serve((service) => service.read(recordedLevel))).toBe(6);
+  expect(await fixture.replica.serve((service) => service.read(recordedLevel))).toBe(level);
   await fixture.service.change(async (tx) => tx.update(RDB_ROOT, rdbStringKey('feature_level'), Buffer.of(99, 0, 0, 0)));
   await fixture.restart();
   await expect(fixture.replica.serve((service) => service.read(recordedLevel))).rejects.toThrow(/DER_DF_INCOMPT.*feature level 99/);

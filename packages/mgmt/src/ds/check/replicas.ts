@@ -6,7 +6,7 @@ import { isExcluded } from '@daos/common/internal';
 import { contCatalog, contRelabel, contSkipOids } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
 import { POOL_PATH_ROOT, PoolKey, decodeU32, encodeText, encodeU32, poolLabel, type PoolStorage } from '@daos/pool/ds';
-import { absencesUpdate } from '@daos/pool/internal';
+import { absencesUpdate, raiseLevelFor } from '@daos/pool/internal';
 import { RdbReplica, RdbRouter, type RdbQueries, type RdbTx } from '@daos/rdb';
 import { RsvcRegistry, type RsvcLeader } from '@daos/rsvc';
 
@@ -140,6 +140,7 @@ function queueEdit(tx: RdbTx, { label, map, containerLabel }: ServiceEdit): void
   if (map && map.version > (readMap(tx)?.version ?? 0)) {
     tx.update(POOL_PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
     tx.update(POOL_PATH_ROOT, PoolKey.MAP_BUFFER, map.bytes);
+    raiseLevelFor(tx, PoolMap.decode(map.bytes, map.version));
   }
   if (containerLabel) contRelabel(tx, containerLabel.container, containerLabel.label);
 }

@@ -1,6 +1,6 @@
 // The feature levels that a pool's engines support.
 import { TAG_SYSTEM, type RpcCaller } from '@daos/cart';
-import { DaosError, isDaosError } from '@daos/common';
+import { isDaosError } from '@daos/common';
 import {
   FEATURE_LEVEL,
   RECORDED_LEVEL_MIN,
@@ -15,6 +15,7 @@ import { POOL_TGT_SUCCESSION } from '../../membership_rpc.js';
 import { BoundsState } from '../service/layout.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { PoolSystem } from '../system.js';
+import { formatLevel } from './formats.js';
 import { boundsState, storeBoundsState } from './record.js';
 
 const TIMEOUT_MS = 10_000;
@@ -30,6 +31,11 @@ export async function commonLevel(caller: RpcCaller, ranks: readonly number[]): 
   return Math.min(FEATURE_LEVEL, ...(await Promise.all(ranks.map((rank) => engineLevel(caller, rank)))));
 }
 
+/** The serving ranks that are not known to be dead. */
+export function runningRanks({ map, host }: PoolService): number[] {
+  return map.servingRanks().filter((rank) => host.isMember(rank));
+}
+
 /** DER_NOTSUPPORTED names the ranks below the level. */
 export async function checkEngines({ host }: PoolService, ranks: readonly number[], level: FeatureLevel, action: string): Promise<void> {
   const levels = await Promise.all(ranks.map(async (rank) => host.engineLevel?.(rank)));
@@ -39,9 +45,8 @@ export async function checkEngines({ host }: PoolService, ranks: readonly number
 
 /** For ranks that join or return, before any data is copied to them. */
 export async function checkJoining(service: PoolService, ranks: readonly number[]): Promise<void> {
-  await checkEngines(service, ranks, RECORDED_LEVEL_MIN, `add targets to pool ${service.uuid}`);
-  const refusal = service.map.succession && (await successionRefusal(service, ranks));
-  if (refusal !== undefined) throw new DaosError('NOTSUPPORTED', refusal);
+  const level = Math.max(RECORDED_LEVEL_MIN, await service.read((tx) => formatLevel(service, tx)));
+  await checkEngines(service, ranks, level as FeatureLevel, `add targets to pool ${service.uuid}`);
 }
 
 /** Undefined for an engine before 0.8.0. */
@@ -57,14 +62,14 @@ export function engineTargetCount(caller: RpcCaller, rank: number): Promise<numb
 export async function successionRefusal(
   { host }: PoolService,
   ranks: readonly number[],
-  targetCount?: number,
-  successor?: number,
+  targetCount: number,
+  successor: number,
 ): Promise<string | undefined> {
   if (!host.targetCountOf) return undefined;
   const counts = await Promise.all(ranks.map(async (rank) => host.targetCountOf?.(rank)));
   const older = ranks.filter((_, i) => counts[i] === undefined);
   if (older.length > 0) return `rank ${older.join(',')} runs a release before 0.8.0, which cannot take part in a replacement: upgrade it`;
-  const actual = successor === undefined ? targetCount : counts[ranks.indexOf(successor)];
+  const actual = counts[ranks.indexOf(successor)];
   return actual === targetCount
     ? undefined
     : `rank ${successor} has ${actual} targets, and needs ${targetCount}: change "targets" and format it again`;

@@ -42,10 +42,10 @@ async function fulfilled<T>(replies: readonly Promise<T>[]): Promise<T[]> {
 }
 
 /**
- * Has the serving ranks of a pool upgrade their shards' layout. Each shard is upgraded atomically, and a repeated call continues with the
+ * Has ranks of a pool upgrade their shards' layout. Each shard is upgraded atomically, and a repeated call continues with the
  * others. DER_AGAIN while some are still being rewritten.
  */
-export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }: PoolService): Promise<void> {
+export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }: PoolService, ranks = map.servingRanks()): Promise<void> {
   const upgradeRank = async (rank: number): Promise<void> => {
     try {
       await caller.call({ rank, tag: TAG_SYSTEM }, POOL_TGT_UPGRADE, { pool }, { timeoutMs: CALL_TIMEOUT_MS });
@@ -54,7 +54,7 @@ export async function upgradeShards({ caller }: PoolSystem, { uuid: pool, map }:
       throw error;
     }
   };
-  const outcomes = await Promise.allSettled(map.servingRanks().map(upgradeRank));
+  const outcomes = await Promise.allSettled(ranks.map(upgradeRank));
   const errors = outcomes.flatMap((outcome): unknown[] => (outcome.status === 'rejected' ? [outcome.reason] : []));
   if (errors.length > 0) throw errors.find((error) => !isDaosError(error, 'AGAIN')) ?? errors[0];
 }

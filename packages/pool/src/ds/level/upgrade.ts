@@ -1,5 +1,5 @@
 import { DaosError, PoolProp, uuidGenerate } from '@daos/common';
-import { FEATURE_LEVEL } from '@daos/common/internal';
+import { FEATURE_LEVEL, RECORDED_LEVEL_MIN } from '@daos/common/internal';
 import type { RdbTx } from '@daos/rdb';
 
 import { evictAll } from '../ops/handles.js';
@@ -9,8 +9,8 @@ import { poolPropsComplete } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
 import type { PoolSystem } from '../system.js';
-import { checkEngines } from './engines.js';
-import { migrateMetadata, recordLevel } from './record.js';
+import { checkEngines, runningRanks } from './engines.js';
+import { migrateMetadata, recordLevel, recordedLevel } from './record.js';
 import { upgradeShards } from './shard_upgrade.js';
 
 const UPGRADE_COMPLETED = 2n;
@@ -23,10 +23,13 @@ const UPGRADE_COMPLETED = 2n;
  * 3. The level is recorded and sent to the engines. Clients learn it when they connect.
  */
 export async function poolRaiseLevel(system: PoolSystem, service: PoolService, op: OpId): Promise<void> {
-  await checkEngines(service, service.map.servingRanks(), FEATURE_LEVEL, `upgrade pool ${service.uuid}`);
+  // The replacement of a dead rank needs this upgrade, so only a migration of shards waits for such a rank.
+  const migratesShards = (await service.readCommitted(recordedLevel)) < RECORDED_LEVEL_MIN;
+  const ranks = (): number[] => (migratesShards ? service.map.servingRanks() : runningRanks(service));
+  await checkEngines(service, ranks(), FEATURE_LEVEL, `upgrade pool ${service.uuid}`);
   await poolUpgrade(service, op);
   await service.duties?.spreadProps();
-  await upgradeShards(system, service);
+  await upgradeShards(system, service, ranks());
   await service.change(async (tx) => recordLevel(tx));
   await service.duties?.spreadProps();
 }

@@ -5,7 +5,8 @@ import type { RdbTx } from '@daos/rdb';
 
 import type { PoolMapChange } from '../../membership_rpc.js';
 import { deviceUnder } from '../faults/faulty_devices.js';
-import { checkJoining } from '../level/engines.js';
+import { checkEngines, checkJoining, runningRanks } from '../level/engines.js';
+import { formatLevel, levelOfMap } from '../level/formats.js';
 import { REINT_DATA_SYNC, REINT_NO_DATA_SYNC, poolPropNumber } from '../service/pool_props.js';
 import type { PoolService, Written } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
@@ -65,6 +66,10 @@ export async function poolExtend(service: PoolService, op: OpId, extension: Exte
     async (tx) => {
       refuseRetired(tx, extension.ranks);
       const plan = planExtension(service.map, extension, mapRulesOf(tx), isWorking);
+      // Its revert would raise the level, and older engines would then stop serving the pool.
+      const level = levelOfMap(withoutReturning(plan.map));
+      const action = `extend pool ${service.uuid} within one of its fault domains`;
+      if (level > formatLevel(service, tx)) await checkEngines(service, [...runningRanks(service), ...extension.ranks], level, action);
       return replaceMap(service, tx, { plan, op: MapOp.EXTEND, source: 'admin' });
     },
     mapChangeDecode,

@@ -1,10 +1,11 @@
 // Serves `POOL_REPLACE`. The management service repeats it until the state is `done`.
 import { DaosError, MapOp, PoolProp, isDaosError, uuidGenerate, type PoolMap } from '@daos/common';
-import { successionRevert } from '@daos/common/internal';
+import { FeatureLevel, successionRevert } from '@daos/common/internal';
 import type { RdbTx } from '@daos/rdb';
 
 import { ReplaceAction } from '../../membership_rpc.js';
-import { successionRefusal } from '../level/engines.js';
+import { runningRanks, successionRefusal } from '../level/engines.js';
+import { formatRefusal } from '../level/formats.js';
 import { mirrorsServices, planReplicas, replicaCountOf } from '../replicas/replica_plan.js';
 import { poolPropNumber } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
@@ -37,7 +38,12 @@ type Planner = (tx: RdbTx) => SuccessionPlan;
 
 export async function poolReplace(service: PoolService, action: number, request: SuccessionRequest): Promise<SuccessionStatus> {
   const { successor } = request;
-  const planIn: Planner = (tx) => planSuccession(successionFacts(service, tx), request);
+  const planIn: Planner = (tx) => {
+    const plan = planSuccession(successionFacts(service, tx), request);
+    const isAhead = plan.state === 'ready' || plan.state === 'waiting';
+    const detail = isAhead ? formatRefusal(service, tx, FeatureLevel.SUCCESSION, 'replace a rank') : undefined;
+    return detail === undefined ? plan : { state: 'refused', detail };
+  };
   if (action === ReplaceAction.REVERT)
     await changeMap(service, () => (service.map.succession?.successor === successor ? successionRevert(service.map) : service.map));
   const plan = await service.read(planIn);
@@ -100,10 +106,9 @@ async function excludeDead(service: PoolService, { ranks }: SuccessionRequest, s
 }
 
 async function unfitness(service: PoolService, rank: number, successor: number): Promise<string | undefined> {
-  const { map, host, duties } = service;
+  const { map, duties } = service;
   if (!service.movesData) return `pool ${service.uuid} cannot move data, because rebuilds are disabled`;
-  const ranks = map.servingRanks().filter((one) => host.isMember(one));
-  const refusal = await successionRefusal(service, [...ranks, successor], map.targetsOfRank(rank).length, successor);
+  const refusal = await successionRefusal(service, [...runningRanks(service), successor], map.targetsOfRank(rank).length, successor);
   if (refusal !== undefined) return refusal;
   const [device] = (await duties?.failures?.watch.faultyDevices([successor])) ?? [];
   return device && `device ${device.uuid} of rank ${successor} is faulty: replace it with "dmg storage replace nvme"`;

@@ -10,6 +10,7 @@ import { poolBootstrap, type PoolBootstrap } from './bootstrap.js';
 import { decodeU32, encodeU32 } from './codec.js';
 import type { RankWatch } from '../faults/rank_watch.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
+import { admitMap } from '../level/formats.js';
 import { levelRefusal, recordedLevel } from '../level/record.js';
 import { poolRetiredRanks } from '../membership/retirement.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
@@ -375,10 +376,11 @@ export class PoolService implements RsvcLeader {
     });
   }
 
-  /** Queues another map. What `committed` must do then is returned. */
+  /** Queues another map. What `committed` must do then is returned. DER_NOTSUPPORTED: see `admitMap`. */
   replaceMap(tx: RdbTx, map: PoolMap, op: MapOp, rebuild: RebuildRequest | undefined): () => void {
     const before = this.map;
     assert(map.version > before.version, 'a changed map has a newer version');
+    admitMap(this, tx, map, op);
     tx.update(PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
     tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
     noteRevertedFailures(tx, before, map);
