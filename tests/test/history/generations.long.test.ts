@@ -227,6 +227,7 @@ it.each([
   ['completed', 1],
   ['aborted', 1],
   ['completed', 9000],
+  ['aborted', 9000],
 ] as const)('a buffered write to a file that a rollback restores waits until that is %s, with %i chunks', async (end, chunks) => {
   await dfs.remove('/a');
   await dfs.writeFile('/a', 'good'.repeat(chunks), { class: 'S1', chunkSize: 4 });

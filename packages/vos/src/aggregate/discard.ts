@@ -1,6 +1,6 @@
 import { DaosError, EPOCH_MAX, IodType, type Epoch, type EpochRange, type KeyFlavour, type UnitOid } from '@daos/common';
 
-import { LastWrites, newestValue } from '../changes/last_write.js';
+import { exactLastWrite, newestValue } from '../changes/last_write.js';
 import type { Container } from '../container_state.js';
 import { Intent } from '../dtx/view.js';
 import { CollapseMode, collapse } from '../ilog/collapse.js';
@@ -132,11 +132,15 @@ export class Discard {
   async endObject(object: Head): Promise<void> {
     const { container, work } = this;
     await this.object(object, async (path) => {
+      const found = path.current();
+      if (!(found instanceof ObjectHead) || !isIn(work.range, found.maxWrite)) return;
+      // It is the modification time of a file, by which a mount also tells whether others have written to it.
+      const pace = (): Promise<void> | undefined => (work.pacer.spend('scan') ? work.pacer.pause() : undefined);
+      const last = await exactLastWrite(container.store, found, work.range.lo - 1n, pace);
       const head = path.current();
-      if (!(head instanceof ObjectHead) || !isIn(work.range, head.maxWrite)) return;
+      if (!(head instanceof ObjectHead)) return;
       collapse(head.log, CollapseMode.DISCARD, work.range, NO_PUNCH, work.view);
-      // It is the modification time of a file.
-      this.lowerMaxWrite(head, new LastWrites().at(container.store, head, work.range.lo - 1n));
+      this.lowerMaxWrite(head, last);
       if (head.log.count === 0) removeIfEmpty(container, path.keys);
     });
   }

@@ -38,6 +38,23 @@ export class LastWrites {
   }
 }
 
+/** As `LastWrites.at`, for an object of any size. `pace` may ask for a pause after each row. */
+export async function exactLastWrite(
+  store: Store,
+  object: ObjectHead,
+  epoch: Epoch,
+  pace: () => Promise<void> | undefined,
+): Promise<Epoch> {
+  let last = newestIn(object.log, epoch);
+  if (last === 0n) return last;
+  for (const found of epochsBelow(store, object, epoch)) {
+    last = later(last, found);
+    const pause = pace();
+    if (pause) await pause;
+  }
+  return last;
+}
+
 /** For each dkey and akey, its last modification up to `hi`. */
 function* epochsBelow(store: Store, object: ObjectHead, hi: Epoch): Generator<Epoch> {
   for (const dkey of children(store, Space.DKEY, object.no)) {

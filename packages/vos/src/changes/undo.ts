@@ -19,7 +19,8 @@ import { filedKeyOf, pendingChangesOf, type ChangedKey } from './change_rows.js'
 const VISITED_MAX = 4096;
 
 /**
- * Returns a container to the snapshot at `range.lo - 1`, by discarding the range. It needs no free space, and its cost follows the changes.
+ * Returns a container to the snapshot at `range.lo - 1`, by discarding the range. It needs no free space, and its cost follows the size of the
+ * objects that have changed.
  * Until it has completed once, nothing may be written after the range, or aggregated. Repeating it later changes nothing.
  * DER_INPROGRESS, DER_BUSY, DER_OP_CANCELED.
  */

@@ -49,7 +49,7 @@ describe.each(['objects', 'dkeys'])('among many %s', (kind) => {
       const destruction = await rowsRead(rig, () => rig.aggregate(0, END));
       expect(statistics.singvs).toBe(2 * CHANGES);
       await write(END + 1n, CHANGES);
-      // Within an object, the search for its last write has a limit of its own.
+      // The search for an object's last write reads all of its keys.
       const undo = kind === 'objects' ? await rowsRead(rig, () => vosUndo(rig.container, { lo: END + 1n, hi: END + 1n })) : 0;
       return { listingPending, aggregation, listingFiled, destruction, undo };
     } finally {
