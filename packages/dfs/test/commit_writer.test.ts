@@ -3,6 +3,7 @@ import { DaosError, type DerName } from '@daos/common';
 import { systemClock } from '@daos/gurt';
 import { jest } from '@jest/globals';
 
+import type { Inode } from '../src/layout.js';
 import { CommitWriter } from '../src/vfs/store/commit_writer.js';
 import type { ContainerStore } from '../src/vfs/store/container_store.js';
 import { NO_CHANGE } from '../src/vfs/store/store.js';
@@ -60,4 +61,21 @@ it('an outage does not use up the time for restarts, but conflicts do', async ()
   } finally {
     clock.mockRestore();
   }
+});
+
+it.each<[DerName, string]>([
+  ['NONEXIST', 'the file was modified'],
+  ['NOSPACE', 'the file was modified'],
+  ['BUSY', 'DER_BUSY'],
+  ['TIMEDOUT', 'DER_TIMEDOUT'],
+])('a conflict counts only if no rollback is running: the probe fails with %s', async (der, expected) => {
+  const tx = { close: () => Promise.resolve() };
+  const store = {
+    fs: { container: { txOpen: () => Promise.resolve(tx) } },
+    leases: {},
+    array: () => ({ stat: () => Promise.resolve({ maxEpoch: 2n }) }),
+    object: () => ({ punchDkey: () => Promise.reject(new DaosError(der)) }),
+  };
+  const commit = { ...NO_CHANGE, untouched: [{ inode: {} as Inode, epoch: 1n }] };
+  await expect(new CommitWriter(store as unknown as ContainerStore).commit(commit)).rejects.toThrow(expected);
 });

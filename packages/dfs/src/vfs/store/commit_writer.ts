@@ -51,7 +51,8 @@ export class CommitWriter {
     try {
       await store.object(store.superblockOid).punchDkey(undefined, ABSENT_DKEY, { flags: Cond.PUNCH });
     } catch (error) {
-      if (isDaosError(error, 'BUSY', 'NO_HDL', 'STALE')) throw error;
+      // A target checks for a rollback before it checks for space.
+      if (!isDaosError(error, 'NONEXIST', 'NOSPACE', 'QUOTA_LIMIT')) throw error;
     }
   }
 
