@@ -95,7 +95,7 @@ export const REBUILD_END = defineRpc({
 
 /**
  * Empties a pool's shards on targets that are to be taken back. DER_BUSY for targets that serve. `spared`: containers of which a failed target
- * keeps the shards of objects without replicas. They have lost data, nothing was written to them since, and this is where they are.
+ * keeps the shards that have no other source. They have lost data, nothing was written to them since, and this is where they are.
  * `keepsReplicas`: objects with replicas stay, too. What is the same elsewhere need not be copied.
  */
 export const REBUILD_DISCARD = defineRpc({

@@ -63,10 +63,10 @@ export class Administrator {
   }
 
   /** The pool may refuse these changes, or be unavailable. */
-  async remove(rank: number, how: 'exclude' | 'drain'): Promise<void> {
+  async remove(rank: number, how: 'exclude' | 'drain', forcesExclusion = false): Promise<void> {
     this.removed.add(rank);
     this.mayHaveLostPlainData ||= how === 'exclude' || this.cluster.settings.overlaps;
-    if (how === 'exclude') await this.attempt(MgmtMethod.POOL_EXCLUDE, PoolExcludeReq, { rank });
+    if (how === 'exclude') await this.attempt(MgmtMethod.POOL_EXCLUDE, PoolExcludeReq, { rank, force: forcesExclusion });
     else await this.attempt(MgmtMethod.POOL_DRAIN, PoolDrainReq, { rank, force: true });
   }
 

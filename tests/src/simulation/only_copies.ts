@@ -9,6 +9,7 @@ import { InvariantError, runSeeds, type Simulation } from '@daos/simulation';
 import { Administrator } from './administrator.js';
 import { PLAIN_SETTINGS } from './cases.js';
 import { Cluster } from './cluster.js';
+import { imageOf } from './devices/data_disks.js';
 import { buildProgram } from './program.js';
 import { BRIEF, type Client } from './workloads/workload.js';
 
@@ -37,6 +38,14 @@ class Owner {
   private readonly transactions: boolean[] = [];
 
   constructor(private readonly pool: Pool) {}
+
+  async create(redundancyFactor: number): Promise<void> {
+    await this.pool.contCreate({ label: LABEL, props: { rd_fac: String(redundancyFactor) } });
+  }
+
+  async destroy(): Promise<void> {
+    await this.pool.contDestroy(LABEL);
+  }
 
   /** Replaces the keys of all stores by others. */
   async write(): Promise<void> {
@@ -108,6 +117,8 @@ async function expectKeys(stores: readonly KvObject[], keys: readonly string[], 
 }
 
 class Steps {
+  private readonly images = new Map<number, () => void>();
+
   constructor(
     private readonly cluster: Cluster,
     private readonly admin: Administrator,
@@ -115,7 +126,15 @@ class Steps {
     private readonly owner: Owner,
   ) {}
 
-  /** Before the first write: the objects get redundancy, although their container promises none. */
+  /** Before the first write: the container promises to survive one failure. */
+  promise(): Promise<void> {
+    return this.thread.run(async () => {
+      await this.owner.destroy();
+      await this.owner.create(1);
+    });
+  }
+
+  /** Before the first write: the objects get redundancy, whatever their container promises. */
   async mirror(): Promise<void> {
     this.owner.classes = REDUNDANT_CLASSES;
     // While one of two ranks is back, an empty spare is in service beside it.
@@ -162,7 +181,7 @@ class Steps {
   }
 
   fail(rank: number): Promise<void> {
-    return this.admin.remove(rank, 'exclude');
+    return this.admin.remove(rank, 'exclude', true);
   }
 
   /** It loses power during transactions, and is excluded. */
@@ -170,6 +189,21 @@ class Steps {
     const { simulation, servers } = this.cluster;
     await this.thread.run(() => this.owner.transact(() => simulation.after(0, () => servers[rank]?.hold())));
     await this.fail(rank);
+  }
+
+  /** Takes an image of its disks, which then becomes outdated. */
+  async image(rank: number): Promise<void> {
+    const host = this.cluster.servers[rank];
+    await this.admin.sleep(STARTED_MS);
+    if (host) this.images.set(rank, imageOf(host));
+    await this.admin.sleep(STARTED_MS);
+  }
+
+  /** It starts from its image. */
+  restore(rank: number): Promise<void> {
+    this.cluster.servers[rank]?.hold();
+    this.images.get(rank)?.();
+    return this.start(rank);
   }
 
   start(rank: number): Promise<void> {
@@ -193,10 +227,9 @@ async function play(cluster: Cluster, words: readonly string[], refusals: string
   const thread = cluster.launch(cluster.simulation.process('client', () => undefined)).main;
   const owner = await thread.run(async () => {
     const daos = await thread.require<{ daosInit: typeof daosInit }>('@daos/client').daosInit({ agentDir: '/run' });
-    const pool = await daos.poolConnect('tank');
-    await pool.contCreate({ label: LABEL, props: { rd_fac: '0' } });
-    return new Owner(pool);
+    return new Owner(await daos.poolConnect('tank'));
   });
+  await thread.run(() => owner.create(0));
   const steps = new Steps(cluster, admin, thread, owner);
   for (const [name, rank] of words.map((word) => word.split(':'))) await steps[name as keyof Steps](Number(rank));
   const refused = refusals.length;

@@ -25,6 +25,19 @@ describe('a container without redundancy', () => {
     ['in the order of their failures', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild'],
     ['in the other order', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:2 rebuild'],
     ['alone, and a repair follows', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild salvage'],
+    ['after an extension', 'mirror write snapshot write fail:1 fail:2 rebuild extend rebuild'],
+    ['with an extension', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 reintegrate:2 extend'],
+    [
+      'after a drain',
+      'extend rebuild mirror write snapshot write fail:1 fail:2 rebuild drain:3 rebuild reintegrate:1 reintegrate:2 rebuild',
+    ],
+    ['after another failure', 'extend rebuild mirror write snapshot write fail:1 fail:2 rebuild fail:3 rebuild'],
+    ['after a rank that had left before', 'extend rebuild drain:3 rebuild mirror write fail:1 fail:2 rebuild reintegrate:3 rebuild'],
+    [
+      'after one of them has failed again',
+      'promise mirror write snapshot write fail:1 fail:2 rebuild reintegrate:2 rebuild fail:2 rebuild',
+    ],
+    ['one from an older image', 'mirror write snapshot write image:1 fail:1 fail:2 rebuild restore:1'],
   ])('gets objects back that have lost too many shards, when their ranks return %s', async (_, steps) =>
     expect(await play(steps)).toEqual({ refusals: [] }),
   );
@@ -32,6 +45,10 @@ describe('a container without redundancy', () => {
   it.each([
     ['whose data it has given up before another failure', 'write fail:2 rebuild write aggregate fail:1 rebuild reintegrate:1 rebuild'],
     ['whose replicas were rebuilt before another failure', 'replicate write fail:1 rebuild write aggregate fail:2 rebuild'],
+    [
+      'that had failed long before the outage',
+      'extend rebuild promise mirror replicate write fail:3 rebuild write aggregate fail:1 fail:2 rebuild',
+    ],
     ['whose reintegration an extension has interrupted', 'fail:1 rebuild write reintegrate:1 write extend write postpone'],
   ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));
 });

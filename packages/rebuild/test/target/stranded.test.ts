@@ -1,14 +1,11 @@
-import { ComponentStatus, ComponentType, MapOp, ObjectType, STATUS_MOVING, objectClassByName, objectIdEncode } from '@daos/common';
-import { poolMapBuild, poolMapExclude, poolMapExtend, poolMapUpdate, type PoolMap, type PoolTarget } from '@daos/common';
-import { isExcluded } from '@daos/common/internal';
+import { ComponentType, ObjectType, objectClassByName, objectIdEncode, poolMapBuild, type PoolTarget } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 import { poolPlacement } from '@daos/placement';
 
 import { readableGroup } from '../../src/ds/target/placement_plan.js';
 import { StrandedShards } from '../../src/ds/target/stranded.js';
-
-type Step = (map: PoolMap) => PoolMap;
+import { after, back, drain, extend, fail, finish, type Step } from './map_steps.js';
 
 const RULES = { faultLevel: ComponentType.RANK };
 const BUILT = poolMapBuild({ ranks: [0, 1, 2, 3], targetsPerRank: 2 });
@@ -19,27 +16,6 @@ const UNITS = Array.from({ length: 60 }, (_, i) => {
   const oid = objectIdEncode({ hi: 0n, lo: BigInt(i + 1) }, ObjectType.MULTI_HASHED, objectClassByName('S1')?.redundancy ?? 0, groups);
   return Array.from({ length: groups }, (_, shard) => ({ oid, shard, layoutVersion: 2 }));
 }).flat();
-
-const idsOf = (targets: readonly PoolTarget[]) => targets.map(({ id }) => id);
-const update = (op: MapOp, map: PoolMap, targets: readonly PoolTarget[]) => poolMapUpdate(map, op, idsOf(targets)).map;
-const finish: Step = (map) =>
-  poolMapUpdate(map, MapOp.FINISH_REBUILD, idsOf(map.targetsByStatus(STATUS_MOVING)), { excludeRank: true }).map;
-const fail =
-  (rank: number, excludeRank = true) =>
-  (map: PoolMap) =>
-    poolMapExclude(map, idsOf(map.targetsOfRank(rank)), { excludeRank }).map;
-const back = (rank: number) => (map: PoolMap) => update(MapOp.REINT, map, map.targetsOfRank(rank).filter(isExcluded));
-const drain = (rank: number) => (map: PoolMap) =>
-  update(
-    MapOp.DRAIN,
-    map,
-    map.targetsOfRank(rank).filter(({ status }) => status === ComponentStatus.UPIN),
-  );
-const extend: Step = (map) => {
-  const grown = poolMapExtend(map, { ranks: [map.ranks().length], targetsPerRank: 2 });
-  return poolMapUpdate(grown.map, MapOp.EXTEND, grown.newTargets).map;
-};
-const after = (map: PoolMap, steps: Step[]) => steps.reduce((last, step) => step(last), map);
 
 /** For a target that has every shard: the moves that it announces at its return, and those that its data needs. */
 function moves(before: Step[], absence: Step[]) {

@@ -102,7 +102,7 @@ export class RebuildEngine {
   }
 
   /** Empties a pool's shards on some targets; see `REBUILD_DISCARD`. DER_BUSY when this engine's map says that they serve. */
-  discard(pool: Uuid, targets: readonly number[], { spared, keepsReplicas }: Omit<DiscardArgs, 'pool'>): Promise<void> {
+  discard(pool: Uuid, targets: readonly number[], { spared, keepsReplicas }: Omit<DiscardArgs, 'pool' | 'map'>): Promise<void> {
     return this.inOrder(pool, async () => {
       const { map } = dsPoolLookup(this.xs, pool);
       const { rank } = this.xs.engine;
@@ -116,9 +116,15 @@ export class RebuildEngine {
         }
       }
       if (this.runs.has(pool)) await this.endTargets(pool);
+      const encoded = map && { bytes: map.encode(), version: map.version };
       for (const index of targets) {
         const isOnlyCopy = new OnlyCopyMark(this.xs.tls(POOL_SYSTEM).storage, pool, index).exists;
-        const args = { pool, spared: hasFailed(map?.targetOf(rank, index)) ? spared : [], keepsReplicas: keepsReplicas || isOnlyCopy };
+        const args = {
+          pool,
+          map: encoded,
+          spared: hasFailed(map?.targetOf(rank, index)) ? spared : [],
+          keepsReplicas: keepsReplicas || isOnlyCopy,
+        };
         await this.xs.onTarget<DiscardArgs, void>(index, RebuildTargetOp.DISCARD, args);
       }
     });

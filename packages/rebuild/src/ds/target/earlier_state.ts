@@ -1,12 +1,12 @@
 import { targetTag } from '@daos/cart';
-import { ComponentStatus, Retry, isDaosError, type UnitOid, type Uuid } from '@daos/common';
+import { ComponentStatus, Retry, isDaosError, type PoolTarget, type UnitOid, type Uuid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import type { ShardPlace } from '@daos/placement';
 import { vosShardMaxWrite, type VosShardDigests, type VosShardDigestsRequest } from '@daos/vos';
 
 import { REBUILD_DIGESTS, REBUILD_MISSING, type MissingShardMessage } from '../../rpc.js';
-import type { LostGroups } from './lost_groups.js';
 import { isUnreplicated, witnessesOfOwn } from './placement_plan.js';
+import { discardShard } from './reclaim.js';
 import type { RunContext } from './run_context.js';
 import { scanObjects } from './scan.js';
 
@@ -35,6 +35,22 @@ export async function digestsAt(
   return { dkeys, ...(object && { object }), ...(next && { next }) };
 }
 
+/** Copies only add to the shards of lost groups. So this target first deletes those that it had left before the outage. */
+export async function forgetSuperseded(context: RunContext): Promise<void> {
+  const { lostGroups, self, settings } = context;
+  const own = settings.map.targetOf(self.rank, self.target) as PoolTarget;
+  const containers: Uuid[] = [];
+  for (const container of context.child.vos.containerList()) if (await lostGroups.mayBeIn(container)) containers.push(container);
+  await scanObjects(
+    context,
+    async (container, { oid: unit }) => {
+      if ((await lostGroups.has(container, unit)) && !(await lostGroups.isHeldBy(own, container, unit)))
+        await discardShard(context, container, unit);
+    },
+    containers,
+  );
+}
+
 /** Own shards whose objects have the same first witness. */
 interface Asked {
   readonly container: Uuid;
@@ -48,8 +64,8 @@ type Refill = (shards: readonly MissingShardMessage[]) => Promise<void>;
  * Deletes the earlier state of objects that were deleted while this target was away. One that clients have written since the run's epoch
  * is refilled instead, because its earlier state may have changed the effect of those writes.
  */
-export async function forgetMissing(context: RunContext, lostGroups: LostGroups, refill: Refill): Promise<void> {
-  const { placement, self, settings } = context;
+export async function forgetMissing(context: RunContext, refill: Refill): Promise<void> {
+  const { lostGroups, placement, self, settings } = context;
   const asked = new Map<string, Asked>();
   await scanObjects(context, async (container, { oid: unit, since }, rules) => {
     if (since > settings.epoch || isUnreplicated(unit)) return;

@@ -1,64 +1,91 @@
-import { ComponentStatus, objectIdClass, type PoolTarget, type UnitOid, type Uuid } from '@daos/common';
-import { isReturning } from '@daos/common/internal';
-import { dsContHealth } from '@daos/container/internal';
-import { poolPlacement, type Placement } from '@daos/placement';
+import type { PoolMap, PoolTarget, UnitOid, Uuid } from '@daos/common';
+import { dsContPlacement } from '@daos/container/ds';
+import { dsContHealth, dsContRedundancyFactor } from '@daos/container/internal';
+import type { TargetXstream } from '@daos/engine';
 import { isOutAfterFailure } from '@daos/pool/ds';
 
-import { mapAtFailure, outageAround } from './outage.js';
-import { hasFailed, isUnreplicated, readableGroup } from './placement_plan.js';
-import type { RunContext } from './run_context.js';
+import { Outage, widestOutage } from './outage.js';
+import { isUnreplicated } from './placement_plan.js';
 
-/** The failures that a returning target was a part of, with no rebuild between them. */
-interface Outage {
-  readonly own: PoolTarget;
-  readonly before: Placement;
+/** Makes a request about a container. Undefined when that is gone. */
+type Ask = <T>(request: () => Promise<T>) => Promise<T | undefined>;
+
+/** An unclean container, and the failed targets whose data it has not given up. */
+interface Waiting {
+  readonly faultLevel: number;
   readonly targetIds: ReadonlySet<number>;
+  /** Set if the map no longer shows what has made it unclean, as after a rank has failed again: all failures after this version count. */
+  readonly since: number | undefined;
 }
 
 /**
- * The redundancy groups that lost more shards in a returning target's outage than they tolerate. Their shards in service may be empty spares, so
- * what the target has is never deleted or replaced, only added to. Their container stays unclean until its owner acts: see `auditTarget`.
- * An overestimate would bring deleted data back, so there are none if the pool map no longer shows that outage.
+ * The redundancy groups that lost more shards than they tolerate in the outage of some failed targets. Their shards in service may be empty
+ * spares, so those of the failed targets are kept or handed over, and a copy only adds to its destination. Their container stays unclean
+ * until its owner acts: see `auditTarget`. Where this overestimates, deleted data comes back.
  */
 export class LostGroups {
-  private readonly outage: Outage | undefined;
-  /** Whether a container is unclean, and has not given up the data of this target. */
-  private readonly isWaiting = new Map<Uuid, Promise<boolean>>();
+  private readonly outages = new Map<Outage, PoolTarget[]>();
+  private readonly containers = new Map<Uuid, Promise<Waiting | undefined>>();
 
-  constructor(private readonly context: RunContext) {
-    this.outage = outageOf(context);
+  constructor(
+    private readonly xs: TargetXstream,
+    private readonly pool: Uuid,
+    private readonly map: PoolMap,
+    private readonly failed: readonly PoolTarget[],
+    private readonly ask: Ask,
+  ) {}
+
+  /** Whether a container can have any. */
+  async mayBeIn(container: Uuid): Promise<boolean> {
+    return this.failed.length > 0 && (await this.waitingOf(container)) !== undefined;
   }
 
+  /** Whether one of the failed targets had a shard of such a group. */
   async has(container: Uuid, unit: UnitOid): Promise<boolean> {
-    const { context, outage } = this;
-    const rules = outage && !isUnreplicated(unit) && (await context.placeRules(container));
-    if (!rules) return false;
-    const failed = readableGroup(outage.before, unit, rules).filter(({ targetId }) => outage.targetIds.has(targetId));
-    const isOwn = failed.some(({ targetId, shard }) => targetId === outage.own.id && shard === unit.shard);
-    return isOwn && failed.length > objectIdClass(unit.oid).allowedFailures && this.waitsFor(container, outage.own);
+    return (await this.holders(container, unit)).length > 0;
   }
 
-  private waitsFor(container: Uuid, own: PoolTarget): Promise<boolean> {
-    const { context } = this;
-    let found = this.isWaiting.get(container);
+  /** Whether that target had this very shard, and not just a leftover of it. */
+  async isHeldBy(own: PoolTarget, container: Uuid, unit: UnitOid): Promise<boolean> {
+    return (await this.holders(container, unit)).some(({ targetId, shard }) => targetId === own.id && shard === unit.shard);
+  }
+
+  private async holders(container: Uuid, unit: UnitOid): Promise<{ readonly targetId: number; readonly shard: number }[]> {
+    const waiting = this.failed.length > 0 && !isUnreplicated(unit) && (await this.waitingOf(container));
+    if (!waiting) return [];
+    return [...this.byOutage()].flatMap(([outage, targets]) => {
+      if (!outage.hasExceeded(unit, waiting, waiting.since)) return [];
+      return outage
+        .groupOf(unit, waiting)
+        .filter(({ targetId }) => waiting.targetIds.has(targetId) && targets.some(({ id }) => id === targetId));
+    });
+  }
+
+  private byOutage(): ReadonlyMap<Outage, readonly PoolTarget[]> {
+    for (const target of this.outages.size === 0 ? this.failed : []) {
+      const outage = [...this.outages.keys()].find((one) => one.includes(target)) ?? new Outage(this.map, target.failSeq);
+      this.outages.set(outage, [...(this.outages.get(outage) ?? []), target]);
+    }
+    return this.outages;
+  }
+
+  private waitingOf(container: Uuid): Promise<Waiting | undefined> {
+    let found = this.containers.get(container);
     if (!found) {
-      found = context
-        .askService(() => dsContHealth(context.xs, context.settings.pool, container))
-        .then((health) => health?.isUnclean === true && isOutAfterFailure(own, health.healthyVersion));
-      this.isWaiting.set(container, found);
-      found.catch(() => this.isWaiting.delete(container));
+      found = this.ask(() => this.query(container));
+      this.containers.set(container, found);
+      found.catch(() => this.containers.delete(container));
     }
     return found;
   }
-}
 
-function outageOf({ self, settings: { map } }: RunContext): Outage | undefined {
-  const own = map.targetOf(self.rank, self.target);
-  const before = own && isReturning(own) && mapAtFailure(map, own);
-  if (!before) return undefined;
-  const { first, last } = outageAround(map, own.failSeq);
-  // A drained target has stayed a source.
-  const wasDrained = (one: PoolTarget): boolean => !hasFailed(one) && !isReturning(one) && one.status !== ComponentStatus.UPIN;
-  const failed = map.targets.filter((one) => first <= one.failSeq && one.failSeq <= last && !wasDrained(one));
-  return { own, before: poolPlacement(before), targetIds: new Set(failed.map(({ id }) => id)) };
+  private async query(container: Uuid): Promise<Waiting | undefined> {
+    const { xs, pool, map } = this;
+    const { isUnclean, healthyVersion } = await dsContHealth(xs, pool, container);
+    const awaited = this.failed.filter((target) => isOutAfterFailure(target, healthyVersion));
+    if (!isUnclean || awaited.length === 0) return undefined;
+    const { redundancyLevel: faultLevel } = await dsContPlacement(xs, pool, container);
+    const isExplained = widestOutage(map, { faultLevel }, healthyVersion) > (await dsContRedundancyFactor(xs, pool, container));
+    return { faultLevel, targetIds: new Set(awaited.map(({ id }) => id)), since: isExplained ? undefined : healthyVersion };
+  }
 }

@@ -28,9 +28,8 @@ import {
 import { REBUILD_READ_INDEX, REBUILD_READ_OUTLINE, type MissingShardMessage } from '../../rpc.js';
 import { ShardSalvage } from '../salvage/shard_salvage.js';
 import { ClientWatch } from './client_watch.js';
-import { digestsAt, forgetMissing, mayHaveEarlierState } from './earlier_state.js';
+import { digestsAt, forgetMissing, forgetSuperseded, mayHaveEarlierState } from './earlier_state.js';
 import { readList } from './list_calls.js';
-import { LostGroups } from './lost_groups.js';
 import { LostShards, SourceLost } from './lost_shard.js';
 import { OutdatedCells } from './outdated_cells.js';
 import { isUnreplicated } from './placement_plan.js';
@@ -65,7 +64,6 @@ export class Pull {
   private readonly salvageReads: ShardReads;
   private readonly outlineReads: ShardReads;
   private readonly lost: LostShards;
-  private readonly lostGroups: LostGroups;
   private readonly outdated: OutdatedCells;
   private readonly verifier: CopyVerifier;
   /** Of the shards that are being filled, over all attempts. */
@@ -85,7 +83,6 @@ export class Pull {
     this.salvageReads = new ShardReads(xs, pool, run, clients);
     this.outlineReads = new ShardReads(xs, pool, run, clients, REBUILD_READ_OUTLINE);
     this.lost = new LostShards(context);
-    this.lostGroups = new LostGroups(context);
     this.outdated = new OutdatedCells(context);
     this.verifier = new CopyVerifier(context);
   }
@@ -101,8 +98,11 @@ export class Pull {
       await Promise.all(shards.map((shard) => this.turns.run(() => this.begin(shard))));
       if (this.failure) throw this.failure;
     };
-    const works = [lists.readAll({ read: (sourceId, from) => readList(context, sourceId, from), take, signal: context.signal })];
-    if (mayHaveEarlierState(context)) works.push(forgetMissing(context, this.lostGroups, take));
+    const prepared = mayHaveEarlierState(context) ? forgetSuperseded(context) : Promise.resolve();
+    const works = [
+      prepared.then(() => lists.readAll({ read: (sourceId, from) => readList(context, sourceId, from), take, signal: context.signal })),
+    ];
+    if (mayHaveEarlierState(context)) works.push(prepared.then(() => forgetMissing(context, take)));
     await Promise.all(works.map((work) => work.catch(onFailure)));
     await Promise.all(this.copying);
     this.turns.end();
@@ -325,7 +325,7 @@ export class Pull {
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
     const retry = context.patience();
     const unit = { oid, shard: shard.shard, layoutVersion: shard.layoutVersion };
-    const onlyAdds = await this.lostGroups.has(shard.container, unit);
+    const onlyAdds = await context.lostGroups.has(shard.container, unit);
     const copied = this.copied.get(shard) ?? new CopiedDkeys();
     // The result is meant to differ from the source, so it is not verified against that.
     if (!onlyAdds) this.copied.set(shard, copied);

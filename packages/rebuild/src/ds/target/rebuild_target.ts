@@ -11,6 +11,7 @@ import { serveRepair } from '../reconcile/repair.js';
 import { serveReconciliation } from '../reconcile/serve.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
 import { auditTarget, type AuditArgs } from './audit.js';
+import { LostGroups } from './lost_groups.js';
 import { isUnreplicated } from './placement_plan.js';
 import { serveReads } from './serve_reads.js';
 import { TargetRun, type TargetProgress } from './target_run.js';
@@ -39,7 +40,9 @@ export interface PrepareArgs {
 
 export interface DiscardArgs {
   readonly pool: Uuid;
-  /** Containers whose objects without replicas stay. */
+  /** Encoded. Missing if the engine has none. */
+  readonly map: { readonly bytes: Uint8Array; readonly version: number } | undefined;
+  /** Containers whose objects without replicas, and shards of lost groups, stay. */
   readonly spared: readonly Uuid[];
   /** Objects with replicas stay: what has changed since is found out later. */
   readonly keepsReplicas: boolean;
@@ -117,17 +120,18 @@ class RebuildTarget {
   }
 
   /** Removes the objects of the pool from this target. */
-  async discard({ pool, spared, keepsReplicas }: DiscardArgs): Promise<void> {
+  async discard({ pool, map, spared, keepsReplicas }: DiscardArgs): Promise<void> {
     const children = this.xs.tls(POOL_CHILDREN);
     await children.settled(pool);
     if (children.isCorrupt(pool)) return dsPoolReplaceShard(this.xs, pool, spared);
     const { vos } = dsPoolChildLookup(this.xs, pool);
+    const isOnlyCopy = onlyCopies(this.xs, pool, map && PoolMap.decode(map.bytes, map.version));
     for (const container of vos.containerList()) {
       await whenFree(() =>
         dsContShard(this.xs, pool, container, async (shard) => {
           const isSpared = spared.includes(container);
           if (!isSpared) await decideOpen(shard, keepsReplicas);
-          if (isSpared && !keepsReplicas) await discardObjects(shard, (oid) => !isUnreplicated(oid));
+          if (isSpared && !keepsReplicas) await discardObjects(shard, async (oid) => !(await isOnlyCopy(container, oid)));
           else if (!isSpared && keepsReplicas) await discardObjects(shard, isUnreplicated);
           else if (!isSpared) await shard.discard({ lo: 0n, hi: EPOCH_MAX });
         }),
@@ -156,6 +160,22 @@ class RebuildTarget {
     if (!run) throw new DaosError('NONEXIST', `target ${this.xs.target} has no rebuild run for pool ${pool}`);
     return run;
   }
+}
+
+/** Tells the shards of this failed target that may have no other source. A query that fails ends the discard. */
+function onlyCopies(xs: Xstream, pool: Uuid, map: PoolMap | undefined): (container: Uuid, unit: UnitOid) => Promise<boolean> {
+  const own = map?.targetOf(xs.engine.rank, xs.target);
+  if (!map || !own) return () => Promise.resolve(true);
+  const lostGroups = new LostGroups(xs, pool, map, [own], (request) => request());
+  return async (container, unit) => {
+    try {
+      return isUnreplicated(unit) || (await lostGroups.isHeldBy(own, container, unit));
+    } catch (error) {
+      // An object that cannot be placed, or a container that is being destroyed.
+      if (isDaosError(error, 'INVAL', 'NONEXIST')) return true;
+      throw error;
+    }
+  };
 }
 
 /** Aggregation, or a discard whose caller has given up, is in the way, and ends by itself. */
@@ -195,11 +215,11 @@ async function decideOpen(shard: VosContainer, keepsWrites: boolean): Promise<vo
   );
 }
 
-async function discardObjects(shard: VosContainer, isGoing: (oid: UnitOid) => boolean): Promise<void> {
+async function discardObjects(shard: VosContainer, isGoing: (oid: UnitOid) => boolean | Promise<boolean>): Promise<void> {
   let anchor: Uint8Array | undefined;
   do {
     const page = vosShardObjects(shard, PAGE_OBJECTS, anchor);
-    for (const { oid } of page.items) if (isGoing(oid)) await shard.discard({ lo: 0n, hi: EPOCH_MAX }, oid);
+    for (const { oid } of page.items) if (await isGoing(oid)) await shard.discard({ lo: 0n, hi: EPOCH_MAX }, oid);
     anchor = page.next;
   } while (anchor);
 }

@@ -1,4 +1,5 @@
 import { DaosError, Retry, isDaosError, type Epoch, type PoolMap, type Uuid } from '@daos/common';
+import { isReturning } from '@daos/common/internal';
 import { dsContPlacement } from '@daos/container/ds';
 import { dsContSnapshots } from '@daos/container/internal';
 import type { TargetXstream } from '@daos/engine';
@@ -7,6 +8,7 @@ import { dsPoolChildLookup, withoutReturning, type DsPoolChild } from '@daos/poo
 
 import type { RebuildOp } from '../../rpc.js';
 import type { RunId } from '../run_id.js';
+import { LostGroups } from './lost_groups.js';
 import type { PlaceRules, Self } from './placement_plan.js';
 
 /** What a target has done for a run. */
@@ -40,6 +42,8 @@ export class RunContext {
   readonly settled: Placement;
   readonly self: Self;
   readonly child: DsPoolChild;
+  /** Of the targets that return. */
+  readonly lostGroups: LostGroups;
   private readonly stopped = new AbortController();
   /** By container; undefined: it is gone. */
   private readonly rules = new Map<Uuid, Promise<PlaceRules | undefined>>();
@@ -53,6 +57,8 @@ export class RunContext {
     this.settled = poolPlacement(withoutReturning(settings.map));
     this.self = { rank: xs.engine.rank, target: xs.target };
     this.child = dsPoolChildLookup(xs, settings.pool);
+    const { pool, map } = settings;
+    this.lostGroups = new LostGroups(xs, pool, map, map.targets.filter(isReturning), (request) => this.askService(request));
   }
 
   get signal(): AbortSignal {

@@ -1,32 +1,35 @@
-import type { PoolTarget, UnitOid } from '@daos/common';
-import { LayoutMode, poolPlacement, type Placement } from '@daos/placement';
+import { objectIdClass, type PoolTarget, type UnitOid } from '@daos/common';
+import { LayoutMode, type Placement } from '@daos/placement';
 
-import { mapAtFailure } from './outage.js';
-import { isUnreplicated, readableGroup, type MissingShard, type PlaceRules } from './placement_plan.js';
+import { Outage } from './outage.js';
+import { isUnreplicated, type MissingShard, type PlaceRules } from './placement_plan.js';
 
 /**
- * The unreplicated shards of a returning target that the pool has placed elsewhere during its absence, as an extension does. No rebuild
+ * The only copies on a returning target that the pool has placed elsewhere during its absence, as an extension does. No rebuild
  * could read them, so the target hands them over before RECLAIM deletes them.
  */
 export class StrandedShards {
-  private readonly atFailure: Placement | undefined;
+  private readonly outage: Outage;
 
   constructor(
     private readonly placement: Placement,
     private readonly own: PoolTarget,
   ) {
-    const map = mapAtFailure(placement.map, own);
-    this.atFailure = map && poolPlacement(map);
+    this.outage = new Outage(placement.map, own.failSeq);
   }
 
-  of(unit: UnitOid, { faultLevel }: Pick<PlaceRules, 'faultLevel'>): MissingShard[] {
-    const { atFailure, own } = this;
+  /** `isOfLostGroup`: see `LostGroups`. */
+  of(unit: UnitOid, { faultLevel }: Pick<PlaceRules, 'faultLevel'>, isOfLostGroup = false): MissingShard[] {
+    const { outage, own } = this;
     const { oid, shard, layoutVersion } = unit;
-    if (!isUnreplicated(unit)) return [];
-    const [place] = this.placement.placeGroup(oid, shard, { faultLevel, layoutVersion, mode: LayoutMode.POST });
-    if (!place || place.shard < 0 || place.targetId === own.id) return [];
+    if (!isUnreplicated(unit) && !isOfLostGroup) return [];
+    const group = Math.trunc(shard / objectIdClass(oid).groupSize);
+    const place = this.placement
+      .placeGroup(oid, group, { faultLevel, layoutVersion, mode: LayoutMode.POST })
+      .find((one) => one.shard === shard);
+    if (!place || place.targetId === own.id) return [];
     // It had moved away before the failure, and would bring back what was deleted since.
-    if (atFailure && readableGroup(atFailure, unit, { faultLevel })[0]?.targetId !== own.id) return [];
+    if (outage.isExact && !outage.groupOf(unit, { faultLevel }).some(({ targetId }) => targetId === own.id)) return [];
     return [{ shard, targetId: place.targetId, sources: [{ ...place, rank: own.rank, target: own.index, targetId: own.id }] }];
   }
 }

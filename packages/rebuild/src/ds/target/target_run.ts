@@ -123,7 +123,12 @@ export class TargetRun {
     const unclean: Uuid[] = [];
     for (const uuid of context.child.vos.containerList())
       if (await context.askService(() => dsContIsUnclean(xs, settings.pool, uuid))) unclean.push(uuid);
-    await scanObjects(context, (container, { oid }, rules) => this.offer(container, oid, stranded.of(oid, rules)), unclean);
+    await scanObjects(
+      context,
+      async (container, { oid }, rules) =>
+        this.offer(container, oid, stranded.of(oid, rules, await context.lostGroups.isHeldBy(own, container, oid))),
+      unclean,
+    );
   }
 
   private async offer(container: Uuid, unit: UnitOid, shards: readonly MissingShard[]): Promise<void> {

@@ -1,0 +1,34 @@
+import {
+  ComponentStatus,
+  MapOp,
+  STATUS_MOVING,
+  poolMapExclude,
+  poolMapExtend,
+  poolMapUpdate,
+  type PoolMap,
+  type PoolTarget,
+} from '@daos/common';
+import { isExcluded } from '@daos/common/internal';
+
+export type Step = (map: PoolMap) => PoolMap;
+
+const idsOf = (targets: readonly PoolTarget[]) => targets.map(({ id }) => id);
+const update = (op: MapOp, map: PoolMap, targets: readonly PoolTarget[]) => poolMapUpdate(map, op, idsOf(targets)).map;
+export const finish: Step = (map) =>
+  poolMapUpdate(map, MapOp.FINISH_REBUILD, idsOf(map.targetsByStatus(STATUS_MOVING)), { excludeRank: true }).map;
+export const fail =
+  (rank: number, excludeRank = true) =>
+  (map: PoolMap) =>
+    poolMapExclude(map, idsOf(map.targetsOfRank(rank)), { excludeRank }).map;
+export const back = (rank: number) => (map: PoolMap) => update(MapOp.REINT, map, map.targetsOfRank(rank).filter(isExcluded));
+export const drain = (rank: number) => (map: PoolMap) =>
+  update(
+    MapOp.DRAIN,
+    map,
+    map.targetsOfRank(rank).filter(({ status }) => status === ComponentStatus.UPIN),
+  );
+export const extend: Step = (map) => {
+  const grown = poolMapExtend(map, { ranks: [map.ranks().length], targetsPerRank: 2 });
+  return poolMapUpdate(grown.map, MapOp.EXTEND, grown.newTargets).map;
+};
+export const after = (map: PoolMap, steps: Step[]) => steps.reduce((last, step) => step(last), map);
