@@ -1,4 +1,4 @@
-// Also a benchmark: it prints the times that apps/bench/docs/studies.md reports, and asserts only counts.
+// Also a benchmark: it prints the times that apps/bench/docs/studies.md describes, and asserts only counts.
 import { execFile } from 'node:child_process';
 import { mkdirSync, writeFileSync } from 'node:fs';
 import { promisify } from 'node:util';
