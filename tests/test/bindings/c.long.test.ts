@@ -15,7 +15,8 @@ const DIRECTORY = join(WORKSPACE, 'bindings/c/test');
 const SOURCES = readdirSync(DIRECTORY).flatMap((name) => (name.endsWith('.c') ? [join(DIRECTORY, name)] : []));
 const C_TESTS = SOURCES.flatMap((path) => [...readFileSync(path, 'utf8').matchAll(/^TEST\((\w+)\)/gm)].map(([, name = '']) => name));
 const MANUAL = readFileSync(join(WORKSPACE, 'docs/getting-started/c.md'), 'utf8');
-const MANUAL_UNSUPPORTED: readonly string[] = /## Unsupported functions\n(.*?)(\n## |$)/s.exec(MANUAL)![1]!.match(/(?<=`)d\w+(?=`)/g)!;
+const REFERENCE = readFileSync(join(WORKSPACE, 'docs/reference/c.md'), 'utf8');
+const MANUAL_UNSUPPORTED: readonly string[] = /## Unsupported functions\n(.*?)(\n## |$)/s.exec(REFERENCE)![1]!.match(/(?<=`)d\w+(?=`)/g)!;
 const POOL = 'tank';
 
 const output = async (program: string, ...args: string[]) => (await promisify(execFile)(program, args, { cwd: WORKSPACE })).stdout;
