@@ -90,11 +90,12 @@ tell(*results)`);
 
   test('fences a mount that has lost its locks, and leaves those of the new holder alone', async () => {
     const results = await run(`
-names = ['written', 'appended', 'truncated', 'punched', 'mapped', 'buffered', 'freed']
+names = ['written', 'appended', 'truncated', 'punched', 'mapped', 'buffered', 'freed', 'tagged', 'copied']
 for name in names: store(name, 'old')
 mine = {name: os.open(name, os.O_RDWR | (os.O_APPEND if name == 'appended' else 0)) for name in names}
 theirs = {name: os.open(f'{other}/{name}', os.O_RDWR) for name in names}
 unlocked = os.open('unlocked', os.O_WRONLY | os.O_CREAT)
+store('source', 'bad'); source = os.open('source', os.O_RDONLY)
 for fd in mine.values(): fcntl.flock(fd, fcntl.LOCK_EX)
 mapping = mmap.mmap(mine['mapped'], 3); mapping[:] = b'bad'
 fcntl.flock(mine['freed'], fcntl.LOCK_UN); time.sleep(0.12)
@@ -104,11 +105,12 @@ with paused(dfuse):
     late = [in_thread(call) for call in [
         lambda: os.pwrite(mine['written'], b'bad', 0), lambda: os.write(mine['appended'], b'bad'),
         lambda: os.ftruncate(mine['truncated'], 0), lambda: c('fallocate', mine['punched'], 3, ctypes.c_long(0), ctypes.c_long(3)),
+        lambda: os.setxattr(mine['tagged'], 'user.state', b'bad'), lambda: os.copy_file_range(source, mine['copied'], 3, 0, 0),
         lambda: fcntl.flock(mine['freed'], fcntl.LOCK_EX | fcntl.LOCK_NB), lambda: os.write(unlocked, b'fine')]]
     for thread, _ in late: blocked(thread.native_id)
 errors = [result() for _, result in late] + [tried(mapping.flush), tried(lambda: os.fsync(mine['buffered']))]
 time.sleep(3)
 tell(errors, [os.pread(fd, 9, 0).decode() for fd in theirs.values()], is_free(f'{other}/freed'))`);
-    expect(results).toEqual([['EIO', 'EIO', 'EIO', 'EIO', 'EAGAIN', 4, 'EIO', 'EIO'], Array(7).fill('new'), false]);
+    expect(results).toEqual([[...Array(6).fill('EIO'), 'EAGAIN', 4, 'EIO', 'EIO'], Array(9).fill('new'), false]);
   }, 180_000);
 });

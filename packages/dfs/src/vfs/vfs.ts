@@ -200,10 +200,13 @@ export class Vfs {
 
   /** Without a value it removes the attribute. */
   setXattr(id: NodeId, name: string, value: Buffer | undefined, mode: XattrMode = {}): Maybe<void> {
-    return this.change(value ? 'SETXATTR' : 'RMXATTR', value ? 'setxattr' : 'removexattr', (view, change) => {
-      setXattr(view, change, this.node(id), name, value, mode);
-      return () => undefined;
-    });
+    const node = this.node(id);
+    return andThen(this.context.fence(node), () =>
+      this.change(value ? 'SETXATTR' : 'RMXATTR', value ? 'setxattr' : 'removexattr', (view, change) => {
+        setXattr(view, change, node, name, value, mode);
+        return () => undefined;
+      }),
+    );
   }
 
   /** Opens a regular file. Reads see all that other clients have closed before. `keepsPages`: the caller's pages of it are still true. */
