@@ -108,27 +108,28 @@ tell(before, any(is_free('other/lock') or time.sleep(1) for _ in range(8)))`);
     const dfuse = await mount('paused');
     const dmg = JSON.stringify([process.execPath, join(WORKSPACE, 'apps/dmg/bin/dmg.mjs'), '-o', temp.system.controlConfig, 'system']);
     const results = await told(`
-MIB = 1 << 20; names = {'small': 0, 'streamed': MIB, 'alone': MIB}
+MIB = 1 << 20; names = {'small': 0, 'streamed': MIB, 'alone': MIB, 'written': 0, 'closed': 0}
 for name in [*names, 'held']: store(f'paused/{name}', b'first')
 go, started = os.pipe()
 if os.fork() == 0:  # first, because a child's close of a file flushes it
     os.read(go, 1)
     for verb in 'stop', 'start': subprocess.run(${dmg} + [verb], check=True, stdout=sys.stderr)
-    for name in 'small', 'streamed':
+    for name in 'small', 'streamed', 'written', 'closed':
         fd = os.open(f'other/{name}', os.O_WRONLY); os.pwrite(fd, b'newer', names[name]); os.close(fd)
     os._exit(0)
 held = os.open('paused/held', os.O_RDWR); fcntl.flock(held, fcntl.LOCK_EX)
 fds = {name: os.open(f'paused/{name}', os.O_WRONLY) for name in names}
 for name, offset in names.items(): os.pwrite(fds[name], b'older' * (30000 if offset else 1), offset)
 os.kill(${dfuse.pid}, signal.SIGSTOP); os.write(started, b'.'); os.wait(); os.kill(${dfuse.pid}, signal.SIGCONT)
-outcomes = {name: tried(lambda: os.fsync(fd)) for name, fd in fds.items()}
+calls = {'written': lambda fd: os.write(fd, b'o'), 'closed': os.close}
+outcomes = {name: tried(lambda: calls.get(name, os.fsync)(fd)) for name, fd in fds.items()}
 again = [tried(lambda: os.write(fds['small'], b'')), tried(lambda: os.fsync(fds['small']))]
 tell(outcomes, [load(f'other/{name}', offset) for name, offset in names.items()], again, is_free('other/held'), tried(lambda: os.write(held, b'.')))`);
     // The streamed write is sent after 10 ms, which may be before the pause.
-    const outcomes = { small: 'EIO', streamed: expect.stringMatching(/EIO|ok/) as unknown, alone: 'ok' };
-    expect(results).toEqual([outcomes, ['newer', 'newer', 'older'], ['ok', 'ok'], false, 'ok']);
+    const outcomes = { small: 'EIO', streamed: expect.stringMatching(/EIO|ok/) as unknown, alone: 'ok', written: 'EIO', closed: 'EIO' };
+    expect(results).toEqual([outcomes, ['newer', 'newer', 'older', 'newer', 'newer'], ['ok', 'ok'], false, 'ok']);
     const { stdout } = await temp.daos(['filesystem', 'query', join(temp.work, 'paused')]);
-    expect(stdout).toMatch(/Discarded changes: [12]\n[^]* home: 1 x .*write '\/small'.*conflicting change/);
+    expect(stdout).toMatch(/Discarded changes: [34]\n[^]* home: \d x .*write '\/(small|written|closed)'.*conflicting change/);
     dfuse.kill('SIGTERM');
     expect(await ended(dfuse)).toBe(1);
   });

@@ -91,6 +91,33 @@ describe('daos_local on disks', () => {
   );
 
   it(
+    'moves the data without redundancy of each pool to the disks that replace working ones',
+    async () => {
+      await start('ab', '--size=200MB');
+      const env = { DAOS_AGENT_DRPC_DIR: join(service.dir, 'run') };
+      const daos = async (line: string) => (await runCommand('daos', 'daos', line.split(' '), { cwd, env })).code;
+      const create = ['-o', join(service.dir, 'daos_control.yml'), 'pool', 'create', '--scm-size=48MiB', '--nvme-size=64MiB', 'second'];
+      expect(await runCommand('dmg', 'dmg', create, { cwd })).toMatchObject({ code: 0, stderr: '' });
+      const data = randomBytes(4_000_000);
+      writeFileSync(join(cwd, 'file'), data);
+      for (const pool of ['tank', 'second']) {
+        await daos(`container create ${pool} plain --type=POSIX --properties=rd_fac:0 --file-oclass=SX`);
+        expect(await daos(`filesystem copy --src file --dst daos://${pool}/plain/file`)).toBe(0);
+      }
+      await succeeds('disk replace b c');
+      await succeeds('disk replace a d');
+      await service.stop();
+      for (const name of 'ab') renameSync(join(cwd, name), join(cwd, `${name}.old`));
+      await start('dc');
+      for (const pool of ['tank', 'second']) {
+        expect(await daos(`filesystem copy --src daos://${pool}/plain/file --dst ${pool}`)).toBe(0);
+        expect(readFileSync(join(cwd, pool)).equals(data)).toBe(true);
+      }
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'readmits a disk that returns after a resume, with its data without redundancy',
     async () => {
       await start('ab', '--size=200MB');

@@ -14,6 +14,8 @@ import { enable } from './versions.js';
 
 const ROOT = { uid: 0, gid: 0, gids: [0] };
 const OTHER = { uid: 52_009, gid: 52_009, gids: [52_009] };
+/** u::rwx, u:52009:---, g::r-x, m::r-x, o::r-x */
+const DENYING_ACL = Buffer.from('0200000001000700ffffffff0200000029cb000004000500ffffffff10000500ffffffff20000500ffffffff', 'hex');
 const PAGE = { prefix: '', delimiter: '', after: '', limit: 1000 };
 
 let cached: Keyspace, plain: Keyspace;
@@ -83,6 +85,9 @@ describe('the cache of keys', () => {
     ['a rename of its directory', () => dfs.rename('/d', '/e')],
     ['a hard link', () => dfs.link('/d/k', '/d/link').then(() => dfs.chmod('/d/link', 0o600))],
     ['its mode', () => dfs.chmod('/d/k', 0o600)],
+    ['its owner', () => dfs.setAttributes('/d/k', { uid: 52_001 })],
+    ['its ACL', () => dfs.setxattr('/d/k', 'system.posix_acl_access', DENYING_ACL)],
+    ['the ACL of its directory', () => dfs.setxattr('/d', 'system.posix_acl_access', DENYING_ACL)],
     ['the mode of its directory', () => dfs.chmod('/d', 0o711)],
     ['the mode of the root', () => dfs.chmod('/', 0o700)],
     ['versioning', () => plain.setVersioning('enabled')],

@@ -147,6 +147,41 @@ describe('through S3', () => {
       expect(await names('/')).toEqual([]);
     });
 
+    it.each([5, 3 * MIB])('stay as they were when a PUT of %d bytes fails its digest', async (size) => {
+      await outcome('PUT k', { body: 'old' });
+      const digests = [{ 'content-md5': Buffer.alloc(16).toString('base64') }, { 'x-amz-checksum-crc32': 'AAAAAA==' }];
+      for (const headers of digests) {
+        for (const key of ['k', 'd/new'])
+          expect(await outcome(`PUT ${key}`, { headers, body: DATA.subarray(0, size) })).toBe('400 BadDigest');
+      }
+      expect([await names('/'), String(await read('k'))]).toEqual([['k'], 'old']);
+      await until(async () => (await leaked()).length === 0);
+    });
+
+    it('are created by exactly one of the racing completions, copies and PUTs', async () => {
+      await outcome('PUT source', { body: DATA.subarray(0, 300_000) });
+      for (const Key of ['a', 'b', 'd/c']) {
+        const completion = async () => {
+          const { UploadId } = await s3.createMultipartUpload({ Bucket, Key });
+          const { ETag } = await s3.uploadPart({ Bucket, Key, UploadId, PartNumber: 1, Body: 'part' });
+          const MultipartUpload = { Parts: [{ PartNumber: 1, ETag }] };
+          return () => s3.completeMultipartUpload({ Bucket, Key, UploadId, MultipartUpload, IfNoneMatch: '*' });
+        };
+        const copy = () => s3.copyObject({ Bucket, Key, CopySource: `${Bucket}/source`, IfNoneMatch: '*' });
+        const put = () => s3.putObject({ Bucket, Key, Body: 'put', IfNoneMatch: '*' });
+        const writers = [await completion(), await completion(), copy, copy, put];
+        const results = await Promise.all(
+          writers.map((write) =>
+            write().then(
+              () => [],
+              (error: Error) => [error.name],
+            ),
+          ),
+        );
+        expect(results.flat()).toEqual(Array(4).fill('PreconditionFailed'));
+      }
+    });
+
     it('are read to the end in the version that was opened, which is then freed', async () => {
       for (const overwrite of [() => outcome('PUT k', { body: 'new' }), () => dfs.writeFile('/k', DATA.subarray(MIB))]) {
         await outcome('PUT k', { body: DATA });

@@ -186,6 +186,20 @@ describe('through S3', () => {
   });
 
   describe('anonymous reads', () => {
+    it('by an ACL reach only what its author may read now', async () => {
+      await admit('A::s3-alice@:rwtT', alice);
+      await dfs.mkdir('/team', { uid: 52_001, gid: 52_001 });
+      await dfs.writeFile('/secret', 'x', { mode: 0o600 });
+      const publish = (path: string) => outcome(`PUT ${path}`, { ...acl('public-read'), key: alice });
+      expect([await publish('team/k'), await publish('secret?acl'), await anonymous('team/k')]).toEqual(['200', DENIED, 200]);
+      await dfs.setAttributes('/team', { uid: 0, mode: 0o700 });
+      expect(await anonymous('team/k')).toBe(403);
+      await dfs.chmod('/team', 0o755);
+      expect([await publish('?acl'), await anonymous('team/k'), await anonymous('secret')]).toEqual(['200', 200, 403]);
+      await admit('A::s3-alice@:t', alice, DENIED);
+      expect([await anonymous('team/k'), await anonymous('')]).toEqual([403, 403]);
+    });
+
     it("need the operator's consent and a grant, and end with the public access block", async () => {
       await outcome('PUT closed', { body: 'x' });
       await expect(s3.putObject({ Bucket, Key: 'open', Body: 'x', ACL: 'public-read' })).rejects.toThrow(/--allow-anonymous/);

@@ -85,6 +85,44 @@ it('a chunk that spans a partial stripe and a full one is repaired from copies a
   }
 });
 
+it.each(['EC_2P1G1', 'EC_2P2G1'])('encoding gives corrupt bytes of class %s no new checksum, and no parity', async (name) => {
+  // A rank that is only unreachable would be waited for.
+  system.failure = 'DATA_LOSS';
+  for (let victim = 0, count = 1; victim < count; victim++) {
+    const obj = system.open(name, CELL);
+    const group = new LocalGroup(system, obj);
+    const written = seededRandom(victim).bytes(4 * CELL);
+    // The first stripe has parity and a newer copy, the second only copies.
+    await dcObjUpdate(obj, DKEY, [arrayIod(0, 2 * CELL)], [written.subarray(0, 2 * CELL)]);
+    written.fill(7, 3, 13);
+    for (const [from, to] of [
+      [3, 13],
+      [2 * CELL, 3 * CELL + 5],
+      [3 * CELL + 5, 4 * CELL],
+    ] as const)
+      await dcObjUpdate(obj, DKEY, [arrayIod(from, to - from)], [written.subarray(from, to)]);
+    await system.settled();
+    const values = await group.values();
+    count = values.length;
+    await group.flip(values[victim]!, 0);
+    const now = system.targets.clockOf(0).get();
+    for (const rank of system.targets.ranks) await system.encoderOf(obj, rank)(now);
+    await system.settled();
+    const read = () =>
+      dcObjFetch(obj, DKEY, [arrayIod(0, written.length)], [Buffer.alloc(written.length)]).then(
+        ([found]) => (written.equals(found!.data) ? 'intact' : 'wrong'),
+        (error: unknown) => (isDaosError(error, 'CSUM', 'DATA_LOSS') ? 'refused' : String(error)),
+      );
+    expect([victim, await read()]).toEqual([victim, 'intact']);
+    for (const { rank } of obj.placesOf(0)) {
+      system.silent.add(rank);
+      const result = await read().finally(() => system.silent.clear());
+      expect([victim, result]).toEqual([victim, expect.stringMatching(/^(intact|refused)$/)]);
+    }
+    expect(await group.verify()).toMatchObject(SOUND);
+  }
+});
+
 describe.each(CLASSES)('a history of an object of class %s', (name) => {
   const LENGTH = 3 * 4 * 6;
 

@@ -9,6 +9,7 @@ import { POOL_CHILDREN, dsPoolChildLookup, type PoolChildren } from '@daos/pool/
 import { vosShardExport, vosShardImport, vosShardObjects, type VosContainer } from '@daos/vos';
 
 import { flavoursOf } from '../../src/ds/target/serve_reads.js';
+import { REBUILD_READ } from '../../src/rpc.js';
 
 export interface ProbeShard {
   readonly pool: string;
@@ -17,6 +18,7 @@ export interface ProbeShard {
   readonly epochs: readonly Epoch[];
 }
 
+const DAMAGED_BYTES_MIN = 50_000;
 const LIMIT = 10_000;
 /** Where arrays are looked at: near their beginning and end. */
 const LOOKED_AT = [
@@ -67,7 +69,19 @@ export const probeModule: EngineModule = {
     let [summaries, held] = [0, Promise.resolve()];
     let release = (): void => undefined;
     const call = xs.cart.call.bind(xs.cart);
+    let readsToDamage = 0;
+    const damaged = <T extends { data: Uint8Array }>(reply: T): T => {
+      if (reply.data.length > DAMAGED_BYTES_MIN && readsToDamage-- > 0) reply.data[reply.data.length - DAMAGED_BYTES_MIN]! ^= 1;
+      return reply;
+    };
+    // as faulty memory does; returns how many of the replies that were asked for before are left
+    xs.operation('probe.damageReads', (count: number) => {
+      const left = readsToDamage;
+      readsToDamage = count;
+      return left;
+    });
     xs.cart.call = (to, rpc, ...rest) => {
+      if (readsToDamage > 0 && rpc.name === REBUILD_READ.name) return call(to, rpc, ...rest).then(damaged);
       if (rpc.name !== OBJ_SUMMARIZE.name) return call(to, rpc, ...rest);
       summaries++;
       return held.then(() => call(to, rpc, ...rest));
