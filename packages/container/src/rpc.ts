@@ -331,15 +331,6 @@ export const CONT_PLACEMENT_FETCH = defineServiceRpc({
   request: { container: f.uuid },
   reply: { redundancyLevel: f.u32, cellRecords: f.u32 },
 });
-/** Server to server: a container's `rd_fac`. Engines of 0.7.0 do not know it. */
-export const CONT_FACTOR_FETCH = defineServiceRpc({
-  ...cont,
-  name: 'CONT_FACTOR_FETCH',
-  index: 201,
-  callers: 'servers',
-  request: { container: f.uuid },
-  reply: { redundancyFactor: f.u32 },
-});
 /** Server to server: the classes of the objects that the working targets of a rank store. Engines of 0.7.0 do not know it. */
 export const CONT_TGT_CLASSES = defineRpc({
   ...cont,

@@ -228,3 +228,13 @@ export const POOL_EVAL_SELF_HEAL = defineServiceRpc({
   request: { systemPolicy: f.str },
   reply: {},
 });
+
+/** See `failureMaps`. Engines of 0.7.0 do not know it. */
+export const POOL_FAILURE_MAPS = defineServiceRpc({
+  ...pool,
+  name: 'POOL_FAILURE_MAPS',
+  index: 221,
+  callers: 'servers',
+  request: {},
+  reply: { maps: f.array(f.struct({ version: f.u32, bytes: f.bytes })) },
+});

@@ -37,6 +37,12 @@ describe('a container without redundancy', () => {
       'after one of them has failed again',
       'promise mirror write snapshot write fail:1 fail:2 rebuild reintegrate:2 rebuild fail:2 rebuild',
     ],
+    [
+      'after a second drain of a rank',
+      'extend rebuild promise drain:3 rebuild mirror write fail:1 fail:2 rebuild reintegrate:3 rebuild drain:3 rebuild',
+    ],
+    ['after an extension between the failures', 'mirror write fail:1 extend fail:2 rebuild'],
+    ['after one of them was drained', 'extend rebuild mirror write fail:1 fail:2 rebuild reintegrate:1 rebuild drain:1 rebuild'],
     ['one from an older image', 'mirror write snapshot write image:1 fail:1 fail:2 rebuild restore:1'],
   ])('gets objects back that have lost too many shards, when their ranks return %s', async (_, steps) =>
     expect(await play(steps)).toEqual({ refusals: [] }),
@@ -48,6 +54,11 @@ describe('a container without redundancy', () => {
     [
       'that had failed long before the outage',
       'extend rebuild promise mirror replicate write fail:3 rebuild write aggregate fail:1 fail:2 rebuild',
+    ],
+    ['whose lost groups it has given up', 'extend rebuild mirror write fail:1 fail:2 rebuild write aggregate fail:3 rebuild'],
+    [
+      'that had failed long before two outages',
+      'extend rebuild promise mirror replicate write fail:3 rebuild write aggregate fail:1 fail:2 rebuild reintegrate:2 rebuild fail:2 rebuild',
     ],
     ['whose reintegration an extension has interrupted', 'fail:1 rebuild write reintegrate:1 write extend write postpone'],
   ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));

@@ -456,11 +456,6 @@ export function dsContPlacement(xs: TargetXstream, pool: Uuid, container: Uuid):
   return xs.onSystem<ContUuids, ContPlacement>(ContTargetOp.PLACEMENT, { pool, container });
 }
 
-/** Asks the leader, and is 0 if that runs 0.7.0. DER_NONEXIST when the container is gone. */
-export function dsContRedundancyFactor(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<number> {
-  return xs.onSystem<ContUuids, number>(ContTargetOp.FACTOR, { pool, container });
-}
-
 /** Asks the leader. DER_NONEXIST when the container is gone. */
 export function dsContHealth(xs: TargetXstream, pool: Uuid, container: Uuid): Promise<ContHealth> {
   return xs.onSystem<ContUuids, ContHealth>(ContTargetOp.HEALTH, { pool, container });

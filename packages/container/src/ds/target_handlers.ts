@@ -1,13 +1,11 @@
 import type { RpcDef } from '@daos/cart';
 import { DaosError, UUID_NIL, type Uuid } from '@daos/common';
-import { orEarlier } from '@daos/common/internal';
 import { failPoint } from '@daos/engine';
 import { FailId } from '@daos/gurt';
 import { dcRsvcCall, type DcOptions } from '@daos/pool/dc';
 import { checkServer, servePoolRpc, type PoolSystem } from '@daos/pool/ds';
 
 import {
-  CONT_FACTOR_FETCH,
   CONT_HDL_FETCH,
   CONT_HEALTH_FETCH,
   CONT_HISTORY_FETCH,
@@ -31,7 +29,7 @@ import type { ContGrant } from './cont_service.js';
 import type { FindContService } from './handlers.js';
 import { contHistory } from './ops/history.js';
 import { contGrant } from './ops/open.js';
-import { contPlacement, contRedundancyFactor, type ContPlacement } from './ops/placement.js';
+import { contPlacement, type ContPlacement } from './ops/placement.js';
 import { sumReports, type QuotaState, type UsageReport, type UsageRequest } from './quota/reports.js';
 import { findHandle } from './records.js';
 import type { ContHealth } from './redundancy.js';
@@ -143,19 +141,6 @@ function servePlacement(system: PoolSystem, of: FindContService): void {
   });
   system.xs.operation(ContTargetOp.PLACEMENT, async ({ pool, container }: ContUuids): Promise<ContPlacement> => {
     return (await dcRsvcCall(system.peer(pool), CONT_PLACEMENT_FETCH, UUID_NIL, { container }, fetchOptions(system))).body;
-  });
-  servePoolRpc(
-    system,
-    CONT_FACTOR_FETCH,
-    async (context) => ({ body: { redundancyFactor: await contRedundancyFactor(of(context), context.body.container) } }),
-    { serverOnly: true },
-  );
-  system.xs.operation(ContTargetOp.FACTOR, ({ pool, container }: ContUuids): Promise<number> => {
-    const asking = dcRsvcCall(system.peer(pool), CONT_FACTOR_FETCH, UUID_NIL, { container }, fetchOptions(system));
-    return orEarlier(
-      asking.then(({ body }) => body.redundancyFactor),
-      () => 0,
-    );
   });
 }
 

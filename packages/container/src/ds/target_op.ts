@@ -14,8 +14,6 @@ export const ContTargetOp = {
   HISTORY: 'cont.fetchHistory',
   /** On the system xstream: asks the leader before objects are moved. */
   PLACEMENT: 'cont.fetchPlacement',
-  /** On the system xstream: queries the leader for a container's `rd_fac`. */
-  FACTOR: 'cont.fetchFactor',
   /** On the system xstream: queries the leader for a container's health. */
   HEALTH: 'cont.fetchHealth',
   /** On the system xstream: reports to the leader that a container has lost an object. */

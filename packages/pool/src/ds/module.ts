@@ -13,6 +13,7 @@ import { startShardUpgrade } from './level/shard_upgrade.js';
 import { serveOwnTargets } from './membership/own_targets.js';
 import { servePools } from './handlers.js';
 import { serveLevels } from './level/serve.js';
+import { serveFailureMaps } from './membership/serve_failure_maps.js';
 import { POOL_SYSTEM, PoolSystem } from './system.js';
 
 const openDirect: DataOpener = (path, device) => BioFile.open(path, { device, direct: true });
@@ -53,6 +54,7 @@ export function poolModuleWith({ openData }: PoolModuleOptions = {}): EngineModu
       serveOwnTargets(system);
       serveShardRebuild(system);
       serveLevels(system);
+      serveFailureMaps(system);
       return {
         setup: async () => {
           await devices.open();

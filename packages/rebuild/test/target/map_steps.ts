@@ -9,6 +9,9 @@ import {
   type PoolTarget,
 } from '@daos/common';
 import { isExcluded } from '@daos/common/internal';
+import { failureMapsAfter } from '@daos/pool/internal';
+
+import { FailureHistory } from '../../src/ds/target/failure_history.js';
 
 export type Step = (map: PoolMap) => PoolMap;
 
@@ -32,3 +35,13 @@ export const extend: Step = (map) => {
   return poolMapUpdate(grown.map, MapOp.EXTEND, grown.newTargets).map;
 };
 export const after = (map: PoolMap, steps: Step[]) => steps.reduce((last, step) => step(last), map);
+
+/** What the pool service has recorded after the steps. */
+export function historyOf(start: PoolMap, steps: Step[]): FailureHistory {
+  let [map, maps]: [PoolMap, PoolMap[]] = [start, []];
+  for (const step of steps) {
+    const next = step(map);
+    [map, maps] = [next, failureMapsAfter(maps, map, next)];
+  }
+  return new FailureHistory(maps);
+}

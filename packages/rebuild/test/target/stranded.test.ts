@@ -3,9 +3,10 @@ import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
 import { poolPlacement } from '@daos/placement';
 
+import { FailureHistory } from '../../src/ds/target/failure_history.js';
 import { readableGroup } from '../../src/ds/target/placement_plan.js';
 import { StrandedShards } from '../../src/ds/target/stranded.js';
-import { after, back, drain, extend, fail, finish, type Step } from './map_steps.js';
+import { after, back, drain, extend, fail, finish, historyOf, type Step } from './map_steps.js';
 
 const RULES = { faultLevel: ComponentType.RANK };
 const BUILT = poolMapBuild({ ranks: [0, 1, 2, 3], targetsPerRank: 2 });
@@ -18,11 +19,11 @@ const UNITS = Array.from({ length: 60 }, (_, i) => {
 }).flat();
 
 /** For a target that has every shard: the moves that it announces at its return, and those that its data needs. */
-function moves(before: Step[], absence: Step[]) {
+function moves(before: Step[], absence: Step[], history = historyOf(BUILT, [...before, ...absence, back(1)])) {
   const served = after(BUILT, before);
   const map = after(served, [...absence, back(1)]);
   const [first, last] = [poolPlacement(served), poolPlacement(finish(map))];
-  const stranded = new StrandedShards(poolPlacement(map), map.targetById(OWN) as PoolTarget);
+  const stranded = new StrandedShards(poolPlacement(map), map.targetById(OWN) as PoolTarget, history);
   const needed = UNITS.flatMap((unit, i) => {
     const [from, to] = [first, last].map((placement) => readableGroup(placement, unit, RULES)[0]?.targetId);
     return from === OWN && to !== OWN ? `${i} to ${to}` : [];
@@ -49,7 +50,7 @@ describe('a returning target', () => {
     expect(moves(before, absence).announced).toEqual([]);
   });
 
-  it('hands over all that it has served, whatever has happened to the pool', () => {
+  it('hands over all that it has served, whatever has happened to the pool, also if its failure was not recorded', () => {
     for (const seed of seedsOf('target/stranded', 200)) {
       const random = seededRandom(seed);
       const steps = () =>
@@ -59,8 +60,11 @@ describe('a returning target', () => {
             random.below(9)
           ] as Step;
         });
-      const { needed, announced } = moves(steps(), [fail(1, seed % 2 === 0), ...steps()]);
-      expect({ seed, lost: needed.filter((move) => !announced.includes(move)) }).toEqual({ seed, lost: [] });
+      const [before, absence] = [steps(), [fail(1, seed % 2 === 0), ...steps()]];
+      const { needed, announced } = moves(before, absence);
+      expect({ seed, announced }).toEqual({ seed, announced: needed });
+      const guessed = moves(before, absence, new FailureHistory([])).announced;
+      expect({ seed, lost: needed.filter((move) => !guessed.includes(move)) }).toEqual({ seed, lost: [] });
     }
   });
 });

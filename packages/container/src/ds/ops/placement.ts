@@ -21,11 +21,3 @@ export function contPlacement(service: ContService, container: Uuid): Promise<Co
     };
   });
 }
-
-/** DER_NONEXIST when there is no such container. */
-export function contRedundancyFactor(service: ContService, container: Uuid): Promise<number> {
-  return service.pool.read((tx) => {
-    service.checkExists(tx, container);
-    return Number(contNumber(tx, container, ContProp.REDUN_FAC));
-  });
-}

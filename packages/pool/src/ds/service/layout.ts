@@ -40,6 +40,8 @@ export const PoolKey = {
   RETIRED_RANKS: rdbStringKey('retired_ranks_v1'),
   /** Wall-clock time in ms (u64) until which the data of excluded ranks is not rebuilt. */
   REBUILD_HOLD: rdbStringKey('rebuild_hold_v1'),
+  /** See `failureMaps`. */
+  FAILURE_MAPS: rdbStringKey('failure_maps_v1'),
   /** See `revertedFailures`. */
   REVERTED_FAILURES: rdbStringKey('reverted_failures_v1'),
   /** Scrubs, damaged objects and the errors of devices: see `ScrubRecord` of `@daos/rebuild`. */

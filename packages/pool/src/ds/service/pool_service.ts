@@ -12,6 +12,7 @@ import type { RankWatch } from '../faults/rank_watch.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
 import { admitMap } from '../level/formats.js';
 import { levelRefusal, recordedLevel } from '../level/record.js';
+import { noteFailures } from '../membership/failure_maps.js';
 import { poolRetiredRanks } from '../membership/retirement.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
@@ -384,6 +385,7 @@ export class PoolService implements RsvcLeader {
     tx.update(PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
     tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
     noteRevertedFailures(tx, before, map);
+    noteFailures(tx, before, map);
     return () => {
       this.currentMap = map;
       this.inTerm?.mapChanged();

@@ -1,31 +1,32 @@
 import type { PoolMap, PoolTarget, UnitOid, Uuid } from '@daos/common';
 import { dsContPlacement } from '@daos/container/ds';
-import { dsContHealth, dsContRedundancyFactor } from '@daos/container/internal';
+import { dsContHealth } from '@daos/container/internal';
 import type { TargetXstream } from '@daos/engine';
-import { isOutAfterFailure } from '@daos/pool/ds';
+import { poolPlacement } from '@daos/placement';
+import { dsPoolFailureMaps } from '@daos/pool/internal';
 
-import { Outage, widestOutage } from './outage.js';
+import { isGroupLost } from './audit.js';
+import { FailureHistory } from './failure_history.js';
 import { isUnreplicated } from './placement_plan.js';
 
-/** Makes a request about a container. Undefined when that is gone. */
+/** Makes a request of the pool's leader. Undefined when its container is gone. */
 type Ask = <T>(request: () => Promise<T>) => Promise<T | undefined>;
 
-/** An unclean container, and the failed targets whose data it has not given up. */
-interface Waiting {
+interface Unclean {
   readonly faultLevel: number;
-  readonly targetIds: ReadonlySet<number>;
-  /** Set if the map no longer shows what has made it unclean, as after a rank has failed again: all failures after this version count. */
-  readonly since: number | undefined;
+  /** The map version at which it was last healthy. The data of earlier failures was rebuilt or given up. */
+  readonly since: number;
+  readonly history: FailureHistory;
 }
 
 /**
- * The redundancy groups that lost more shards than they tolerate in the outage of some failed targets. Their shards in service may be empty
- * spares, so those of the failed targets are kept or handed over, and a copy only adds to its destination. Their container stays unclean
- * until its owner acts: see `auditTarget`. Where this overestimates, deleted data comes back.
+ * The redundancy groups that have lost more shards than they tolerate, and of which some failed targets have one. Their shards in service may be
+ * empty spares, so those of the failed targets are kept or handed over, and a copy only adds to its destination. Their container stays
+ * unclean until its owner acts: see `auditTarget`.
  */
 export class LostGroups {
-  private readonly outages = new Map<Outage, PoolTarget[]>();
-  private readonly containers = new Map<Uuid, Promise<Waiting | undefined>>();
+  private readonly containers = new Map<Uuid, Promise<Unclean | undefined>>();
+  private fetched: FailureHistory | undefined;
 
   constructor(
     private readonly xs: TargetXstream,
@@ -35,41 +36,37 @@ export class LostGroups {
     private readonly ask: Ask,
   ) {}
 
-  /** Whether a container can have any. */
-  async mayBeIn(container: Uuid): Promise<boolean> {
-    return this.failed.length > 0 && (await this.waitingOf(container)) !== undefined;
+  async history(): Promise<FailureHistory> {
+    this.fetched ??= new FailureHistory((await this.ask(() => dsPoolFailureMaps(this.xs, this.pool))) ?? []);
+    return this.fetched;
   }
 
-  /** Whether one of the failed targets had a shard of such a group. */
+  /** Whether a container can have any. */
+  async mayBeIn(container: Uuid): Promise<boolean> {
+    return this.failed.length > 0 && (await this.uncleanOf(container)) !== undefined;
+  }
+
   async has(container: Uuid, unit: UnitOid): Promise<boolean> {
     return (await this.holders(container, unit)).length > 0;
   }
 
-  /** Whether that target had this very shard, and not just a leftover of it. */
+  /** Whether that target has this very shard of one, and not just a leftover of it. */
   async isHeldBy(own: PoolTarget, container: Uuid, unit: UnitOid): Promise<boolean> {
     return (await this.holders(container, unit)).some(({ targetId, shard }) => targetId === own.id && shard === unit.shard);
   }
 
   private async holders(container: Uuid, unit: UnitOid): Promise<{ readonly targetId: number; readonly shard: number }[]> {
-    const waiting = this.failed.length > 0 && !isUnreplicated(unit) && (await this.waitingOf(container));
-    if (!waiting) return [];
-    return [...this.byOutage()].flatMap(([outage, targets]) => {
-      if (!outage.hasExceeded(unit, waiting, waiting.since)) return [];
-      return outage
-        .groupOf(unit, waiting)
-        .filter(({ targetId }) => waiting.targetIds.has(targetId) && targets.some(({ id }) => id === targetId));
-    });
+    const unclean = this.failed.length > 0 && !isUnreplicated(unit) && (await this.uncleanOf(container));
+    if (!unclean) return [];
+    const { history, since } = unclean;
+    const known = history.placesOfLost(unit, unclean, since).filter(({ targetId }) => this.failed.some(({ id }) => id === targetId));
+    // Without the map of a failure, the audit's overestimate applies. It can bring deleted data back.
+    const unknown = this.failed.filter((target) => target.failSeq > since && !history.knows(target));
+    const mayHold = unknown.length > 0 && isGroupLost(poolPlacement(this.map), unit, unclean) ? unknown : [];
+    return [...known, ...mayHold.map(({ id }) => ({ targetId: id, shard: unit.shard }))];
   }
 
-  private byOutage(): ReadonlyMap<Outage, readonly PoolTarget[]> {
-    for (const target of this.outages.size === 0 ? this.failed : []) {
-      const outage = [...this.outages.keys()].find((one) => one.includes(target)) ?? new Outage(this.map, target.failSeq);
-      this.outages.set(outage, [...(this.outages.get(outage) ?? []), target]);
-    }
-    return this.outages;
-  }
-
-  private waitingOf(container: Uuid): Promise<Waiting | undefined> {
+  private uncleanOf(container: Uuid): Promise<Unclean | undefined> {
     let found = this.containers.get(container);
     if (!found) {
       found = this.ask(() => this.query(container));
@@ -79,13 +76,10 @@ export class LostGroups {
     return found;
   }
 
-  private async query(container: Uuid): Promise<Waiting | undefined> {
-    const { xs, pool, map } = this;
-    const { isUnclean, healthyVersion } = await dsContHealth(xs, pool, container);
-    const awaited = this.failed.filter((target) => isOutAfterFailure(target, healthyVersion));
-    if (!isUnclean || awaited.length === 0) return undefined;
-    const { redundancyLevel: faultLevel } = await dsContPlacement(xs, pool, container);
-    const isExplained = widestOutage(map, { faultLevel }, healthyVersion) > (await dsContRedundancyFactor(xs, pool, container));
-    return { faultLevel, targetIds: new Set(awaited.map(({ id }) => id)), since: isExplained ? undefined : healthyVersion };
+  private async query(container: Uuid): Promise<Unclean | undefined> {
+    const { xs, pool } = this;
+    const { isUnclean, healthyVersion: since } = await dsContHealth(xs, pool, container);
+    if (!isUnclean) return undefined;
+    return { since, faultLevel: (await dsContPlacement(xs, pool, container)).redundancyLevel, history: await this.history() };
   }
 }

@@ -144,10 +144,19 @@ export function groupTolerance(placement: Placement, unit: UnitOid, rules: Rules
 }
 
 /** The shards of a group that are in service: clients go on writing and reading them until the running changes have ended. */
-export function readableGroup(placement: Placement, { oid, shard, layoutVersion }: UnitOid, { faultLevel }: Rules): readonly ShardPlace[] {
+export function readableGroup(placement: Placement, unit: UnitOid, rules: Rules): readonly ShardPlace[] {
+  return servedGroup(placement, unit, rules).filter(isReadable);
+}
+
+/** As `readableGroup`, with the places of failed targets that are not rebuilt yet. */
+export function servedGroup(placement: Placement, { oid, shard, layoutVersion }: UnitOid, { faultLevel }: Rules): readonly ShardPlace[] {
   const { shards, groupSize } = placement.placeObject(oid, { faultLevel, layoutVersion, readOnly: true });
   const first = shard - (shard % groupSize);
-  return shards.slice(first, first + groupSize).filter((place) => place.shard >= 0 && !place.rebuilding && !place.reintegrating);
+  return shards.slice(first, first + groupSize).filter((place) => place.shard >= 0);
+}
+
+export function isReadable({ rebuilding, reintegrating }: ShardPlace): boolean {
+  return !rebuilding && !reintegrating;
 }
 
 function isAt({ rank, target }: ShardPlace, self: Self): boolean {

@@ -1,7 +1,7 @@
 import { objectIdClass, type PoolTarget, type UnitOid } from '@daos/common';
 import { LayoutMode, type Placement } from '@daos/placement';
 
-import { Outage } from './outage.js';
+import type { FailureHistory } from './failure_history.js';
 import { isUnreplicated, type MissingShard, type PlaceRules } from './placement_plan.js';
 
 /**
@@ -9,18 +9,15 @@ import { isUnreplicated, type MissingShard, type PlaceRules } from './placement_
  * could read them, so the target hands them over before RECLAIM deletes them.
  */
 export class StrandedShards {
-  private readonly outage: Outage;
-
   constructor(
     private readonly placement: Placement,
     private readonly own: PoolTarget,
-  ) {
-    this.outage = new Outage(placement.map, own.failSeq);
-  }
+    private readonly history: FailureHistory,
+  ) {}
 
   /** `isOfLostGroup`: see `LostGroups`. */
   of(unit: UnitOid, { faultLevel }: Pick<PlaceRules, 'faultLevel'>, isOfLostGroup = false): MissingShard[] {
-    const { outage, own } = this;
+    const { history, own } = this;
     const { oid, shard, layoutVersion } = unit;
     if (!isUnreplicated(unit) && !isOfLostGroup) return [];
     const group = Math.trunc(shard / objectIdClass(oid).groupSize);
@@ -29,7 +26,7 @@ export class StrandedShards {
       .find((one) => one.shard === shard);
     if (!place || place.targetId === own.id) return [];
     // It had moved away before the failure, and would bring back what was deleted since.
-    if (outage.isExact && !outage.groupOf(unit, { faultLevel }).some(({ targetId }) => targetId === own.id)) return [];
+    if (history.knows(own) && !history.wasServedBy(own, unit, { faultLevel })) return [];
     return [{ shard, targetId: place.targetId, sources: [{ ...place, rank: own.rank, target: own.index, targetId: own.id }] }];
   }
 }

@@ -119,10 +119,11 @@ export class TargetRun {
   /** Of a healthy container it has only what an interrupted reintegration has left, which is outdated. */
   private async offerStranded(own: PoolTarget): Promise<void> {
     const { context, xs, settings } = this;
-    const stranded = new StrandedShards(context.placement, own);
     const unclean: Uuid[] = [];
     for (const uuid of context.child.vos.containerList())
       if (await context.askService(() => dsContIsUnclean(xs, settings.pool, uuid))) unclean.push(uuid);
+    if (unclean.length === 0) return;
+    const stranded = new StrandedShards(context.placement, own, await context.lostGroups.history());
     await scanObjects(
       context,
       async (container, { oid }, rules) =>

@@ -1,0 +1,37 @@
+import { objectIdClass, type PoolMap, type PoolTarget, type UnitOid } from '@daos/common';
+import { poolPlacement, type Placement, type ShardPlace } from '@daos/placement';
+import { isMissingIn } from '@daos/pool/internal';
+
+import { isReadable, servedGroup, type PlaceRules } from './placement_plan.js';
+
+type Rules = Pick<PlaceRules, 'faultLevel'>;
+
+/** Where the shards were when targets failed, from the maps that the pool service has kept. */
+export class FailureHistory {
+  private readonly placements: readonly Placement[];
+
+  /** Oldest first. */
+  constructor(maps: readonly PoolMap[]) {
+    this.placements = maps.map((map) => poolPlacement(map));
+  }
+
+  /** Whether it has the last failure of a target. */
+  knows(target: PoolTarget): boolean {
+    return this.placements.some(({ map }) => isMissingIn(map, target));
+  }
+
+  /** Whether a target was serving a shard when it failed. */
+  wasServedBy({ id }: PoolTarget, unit: UnitOid, rules: Rules): boolean {
+    return this.placements.some((placement) =>
+      servedGroup(placement, unit, rules).some((place) => !isReadable(place) && place.targetId === id && place.shard === unit.shard),
+    );
+  }
+
+  /** If a shard's group has lost more than it tolerates after a map version: its places that were missing then, or have failed since. */
+  placesOfLost(unit: UnitOid, rules: Rules, since: number): ShardPlace[] {
+    const { groupSize, allowedFailures } = objectIdClass(unit.oid);
+    const groups = this.placements.filter(({ map }) => map.version > since).map((placement) => servedGroup(placement, unit, rules));
+    const first = groups.findIndex((group) => groupSize - group.filter(isReadable).length > allowedFailures);
+    return first < 0 ? [] : groups.slice(first).flatMap((group) => group.filter((place) => !isReadable(place)));
+  }
+}

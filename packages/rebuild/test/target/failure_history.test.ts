@@ -1,0 +1,52 @@
+import { ComponentType, ObjectType, objectClassByName, objectIdEncode, poolMapBuild, type PoolMap } from '@daos/common';
+import { seededRandom } from '@daos/gurt';
+import { seedsOf } from '@daos/gurt/testing';
+import { poolPlacement } from '@daos/placement';
+
+import { isGroupLost } from '../../src/ds/target/audit.js';
+import { readableGroup } from '../../src/ds/target/placement_plan.js';
+import { after, back, drain, extend, fail, finish, historyOf, type Step } from './map_steps.js';
+
+const RULES = { faultLevel: ComponentType.RANK };
+const BUILT = poolMapBuild({ ranks: [0, 1, 2, 3, 4, 5, 6], targetsPerRank: 2 });
+const UNITS = Array.from({ length: 90 }, (_, i) => {
+  const redundancy = objectClassByName(['RP_2G1', 'EC_2P1G1'][i % 2] as string)?.redundancy ?? 0;
+  return { oid: objectIdEncode({ hi: 0n, lo: BigInt(i + 1) }, ObjectType.MULTI_HASHED, redundancy, 1), shard: 0, layoutVersion: 2 };
+});
+const OUTAGE = [fail(1), fail(2), finish];
+
+const lostWith1And2 = (served: PoolMap) =>
+  UNITS.filter((unit) => readableGroup(poolPlacement(served), unit, RULES).filter(({ rank }) => rank === 1 || rank === 2).length > 1);
+
+function lostAfter(steps: Step[], since = BUILT.version) {
+  const history = historyOf(BUILT, steps);
+  return UNITS.filter((unit) => history.placesOfLost(unit, RULES, since).length > 0);
+}
+
+describe('an outage of two ranks', () => {
+  it('has cost exactly the groups on both, whatever happens before, between and after the failures', () => {
+    for (const seed of seedsOf('target/failure_history', 60)) {
+      const random = seededRandom(seed);
+      const pick = <T>(...items: T[]) => items[random.below(items.length)] as T;
+      const changes = () =>
+        Array.from({ length: random.below(5) }, () => {
+          const rank = pick(2, 3, 4);
+          return [pick(extend, fail(rank), drain(rank), back(rank), back(rank)), finish];
+        }).flat();
+      const before = [...changes(), back(2), finish];
+      const lost = lostAfter([...before, fail(1), ...pick<Step[]>([], [extend]), fail(2), finish, ...changes(), back(1)]);
+      expect({ seed, lost }).toEqual({ seed, lost: lostWith1And2(after(BUILT, before)) });
+    }
+  });
+
+  it('keeps its container from becoming healthy by itself, because the audit finds each of those groups', () => {
+    const [placement, lost] = [poolPlacement(after(BUILT, OUTAGE)), lostAfter(OUTAGE)];
+    expect(lost.length).toBeGreaterThan(0);
+    expect(lost.filter((unit) => isGroupLost(placement, unit, { ...RULES, since: BUILT.version }))).toEqual(lost);
+  });
+
+  it('counts no longer when both are back, or the container was set healthy since', () => {
+    expect(lostAfter([...OUTAGE, back(1), back(2), finish])).toEqual([]);
+    expect(lostAfter(OUTAGE, after(BUILT, OUTAGE).version)).toEqual([]);
+  });
+});
