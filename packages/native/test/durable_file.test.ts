@@ -1,4 +1,4 @@
-import { constants, existsSync, mkdtempSync, readFileSync, rmSync, writeFileSync } from 'node:fs';
+import { constants, existsSync, mkdtempSync, readFileSync, readdirSync, rmSync, statSync, writeFileSync } from 'node:fs';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 import { setTimeout as sleep } from 'node:timers/promises';
@@ -29,6 +29,20 @@ it('a durable file reads any range of what was written before it was opened', as
     }
   }
   await file.close();
+});
+
+// A power loss cannot be staged for this: a loop device keeps a direct write that was never flushed.
+it('a durable file has the kernel flush each write', async () => {
+  const path = join(dir, 'flushed');
+  const file = await DurableFile.open(path, constants.O_CREAT);
+  const { dev, ino } = statSync(path);
+  const flags = readdirSync('/proc/self/fd').flatMap((fd) => {
+    const opened = statSync(`/proc/self/fd/${fd}`, { throwIfNoEntry: false });
+    if (opened?.dev !== dev || opened.ino !== ino) return [];
+    return parseInt(/^flags:\s*(\d+)/m.exec(readFileSync(`/proc/self/fdinfo/${fd}`, 'utf8'))![1]!, 8);
+  });
+  await file.close();
+  expect(flags.map((bits) => bits & constants.O_DSYNC)).toEqual([constants.O_DSYNC]);
 });
 
 describe.each([
