@@ -16,6 +16,7 @@ describe('a container without redundancy', () => {
     ['returns while the new rank is out', 'write snapshot write extend fail:1 rebuild fail:4 rebuild reintegrate:1 rebuild'],
     ['returns after a rank whose data it had taken over', 'drain:2 rebuild write snapshot write fail:1 rebuild reintegrate:2 rebuild'],
     ['returns together with such a rank', 'drain:2 rebuild write snapshot write fail:1 rebuild'],
+    ['has failed as the stand-in of another', 'fail:1 write fail:2 rebuild'],
     ['has transactions in doubt', 'write snapshot write crash:1 rebuild extend rebuild start:1'],
     ['has updates in doubt that only a joining rank shares', 'write snapshot extend write crash:0 start:0'],
   ])('gets all its data back from a rank that %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));

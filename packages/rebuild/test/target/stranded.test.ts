@@ -28,7 +28,10 @@ function moves(before: Step[], absence: Step[], history = historyOf(BUILT, [...b
     const [from, to] = [first, last].map((placement) => readableGroup(placement, unit, RULES)[0]?.targetId);
     return from === OWN && to !== OWN ? `${i} to ${to}` : [];
   });
-  return { needed, announced: UNITS.flatMap((unit, i) => stranded.of(unit, RULES).map(({ targetId }) => `${i} to ${targetId}`)) };
+  return {
+    needed,
+    announced: UNITS.flatMap((unit, i) => stranded.of(unit, RULES, BUILT.version).map(({ targetId }) => `${i} to ${targetId}`)),
+  };
 }
 
 describe('a returning target', () => {

@@ -20,11 +20,18 @@ export class FailureHistory {
     return this.placements.some(({ map }) => isMissingIn(map, target));
   }
 
-  /** Whether a target was serving a shard when it failed. */
-  wasServedBy({ id }: PoolTarget, unit: UnitOid, rules: Rules): boolean {
-    return this.placements.some((placement) =>
-      servedGroup(placement, unit, rules).some((place) => !isReadable(place) && place.targetId === id && place.shard === unit.shard),
-    );
+  /**
+   * Whether a target was serving a shard when it failed. That includes the stand-in of a target that was down at the map version `since`,
+   * when the container was healthy: clients have written there.
+   */
+  wasServedBy({ id }: PoolTarget, unit: UnitOid, rules: Rules, since: number): boolean {
+    const { oid, shard, layoutVersion } = unit;
+    const isOwn = (place: ShardPlace): boolean => !isReadable(place) && place.targetId === id && place.shard === shard;
+    return this.placements.some((placement) => {
+      if (servedGroup(placement, unit, rules).some(isOwn)) return true;
+      const healthy = { faultLevel: rules.faultLevel, layoutVersion, forClients: true, version: since };
+      return since < placement.map.version && placement.placeObject(oid, healthy).shards.some(isOwn);
+    });
   }
 
   /** If a shard's group has lost more than it tolerates after a map version: its places that were missing then, or have failed since. */

@@ -15,8 +15,8 @@ export class StrandedShards {
     private readonly history: FailureHistory,
   ) {}
 
-  /** `isOfLostGroup`: see `LostGroups`. */
-  of(unit: UnitOid, { faultLevel }: Pick<PlaceRules, 'faultLevel'>, isOfLostGroup = false): MissingShard[] {
+  /** `since`: the map version at which its container was last healthy. `isOfLostGroup`: see `LostGroups`. */
+  of(unit: UnitOid, { faultLevel }: Pick<PlaceRules, 'faultLevel'>, since: number, isOfLostGroup = false): MissingShard[] {
     const { history, own } = this;
     const { oid, shard, layoutVersion } = unit;
     if (!isUnreplicated(unit) && !isOfLostGroup) return [];
@@ -26,7 +26,7 @@ export class StrandedShards {
       .find((one) => one.shard === shard);
     if (!place || place.targetId === own.id) return [];
     // It had moved away before the failure, and would bring back what was deleted since.
-    if (history.knows(own) && !history.wasServedBy(own, unit, { faultLevel })) return [];
+    if (history.knows(own) && !history.wasServedBy(own, unit, { faultLevel }, since)) return [];
     return [{ shard, targetId: place.targetId, sources: [{ ...place, rank: own.rank, target: own.index, targetId: own.id }] }];
   }
 }

@@ -1,9 +1,11 @@
 import { DaosError, isDaosError, type PoolTarget, type UnitOid, type Uuid } from '@daos/common';
 import { isInService, isReturning } from '@daos/common/internal';
 import { dsContIsUnclean } from '@daos/container/ds';
+import { dsContHealth } from '@daos/container/internal';
 import type { TargetXstream } from '@daos/engine';
 import { COSTLY_ASSERTS, assert, getLogger } from '@daos/gurt';
 import { POOL_CHILDREN } from '@daos/pool/ds';
+import type { VosShardObject } from '@daos/vos';
 
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
@@ -119,17 +121,19 @@ export class TargetRun {
   /** Of a healthy container it has only what an interrupted reintegration has left, which is outdated. */
   private async offerStranded(own: PoolTarget): Promise<void> {
     const { context, xs, settings } = this;
-    const unclean: Uuid[] = [];
-    for (const uuid of context.child.vos.containerList())
-      if (await context.askService(() => dsContIsUnclean(xs, settings.pool, uuid))) unclean.push(uuid);
-    if (unclean.length === 0) return;
+    const unclean = new Map<Uuid, number>();
+    for (const uuid of context.child.vos.containerList()) {
+      const isUnclean = await context.askService(() => dsContIsUnclean(xs, settings.pool, uuid));
+      const health = isUnclean && (await context.askService(() => dsContHealth(xs, settings.pool, uuid)));
+      if (health) unclean.set(uuid, health.healthyVersion);
+    }
+    if (unclean.size === 0) return;
     const stranded = new StrandedShards(context.placement, own, await context.lostGroups.history());
-    await scanObjects(
-      context,
-      async (container, { oid }, rules) =>
-        this.offer(container, oid, stranded.of(oid, rules, await context.lostGroups.isHeldBy(own, container, oid))),
-      unclean,
-    );
+    const visit = async (container: Uuid, { oid }: VosShardObject, rules: { readonly faultLevel: number }): Promise<void> => {
+      const isOfLostGroup = await context.lostGroups.isHeldBy(own, container, oid);
+      await this.offer(container, oid, stranded.of(oid, rules, unclean.get(container) as number, isOfLostGroup));
+    };
+    await scanObjects(context, visit, [...unclean.keys()]);
   }
 
   private async offer(container: Uuid, unit: UnitOid, shards: readonly MissingShard[]): Promise<void> {
