@@ -138,7 +138,7 @@ export class DiskChanges {
     // `checkNewDisk` has compared the sizes.
     const begin = (): Promise<unknown> => systemReplace(client, { rank, successor, force, overcommit: true }, STEP);
     await begin().catch(async (error: unknown) => {
-      if (!(await this.upgradePools(client))) throw error;
+      if (!errorMessage(error).includes('needs feature level') || !(await this.upgradePools(client))) throw error;
       await begin();
     });
     const status = await systemReplaceWait(client, (text) => this.onProgress(inDiskTerms(text, set)), servers.signal);

@@ -86,6 +86,11 @@ it('refuses a replacement below level 7 before it excludes a dead rank', async (
   expect(service.map.version).toBe(1);
 });
 
+it('advises to exclude a lost rank first if the upgrade would wait for it', async () => {
+  await create(5);
+  expect((await replace(ReplaceAction.QUERY)).detail).toMatch(/dmg pool exclude --force, and run dmg pool upgrade tank/);
+});
+
 it('completes a replacement that an early build has begun at level 6, and admits no engine of 0.7.0', async () => {
   const service = await create(7);
   expect(await replace(ReplaceAction.BEGIN)).toMatchObject({ state: 'filling' });

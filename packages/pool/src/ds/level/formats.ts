@@ -1,6 +1,6 @@
 // The ratchet for pool maps: a flag is stored only at the feature level that introduces it, which older engines refuse.
 import { ComponentFlag, DaosError, MapOp, type PoolMap } from '@daos/common';
-import { FeatureLevel } from '@daos/common/internal';
+import { FeatureLevel, RECORDED_LEVEL_MIN } from '@daos/common/internal';
 import { getLogger } from '@daos/gurt';
 import type { RdbTx } from '@daos/rdb';
 
@@ -33,7 +33,9 @@ export function formatLevel({ map }: PoolService, tx: RdbTx): FeatureLevel {
 export function formatRefusal(service: PoolService, tx: RdbTx, level: number, action: string): string | undefined {
   if (level <= formatLevel(service, tx)) return undefined;
   const name = poolLabel(tx) ?? service.uuid;
-  return `pool ${name} needs feature level ${level} to ${action}: upgrade all servers, and run dmg pool upgrade ${name}`;
+  // Such an upgrade migrates shards, so it waits for every rank in service.
+  const first = recordedLevel(tx) < RECORDED_LEVEL_MIN ? ', exclude those that are lost with dmg pool exclude --force' : '';
+  return `pool ${name} needs feature level ${level} to ${action}: upgrade all servers${first}, and run dmg pool upgrade ${name}`;
 }
 
 /**
