@@ -1,4 +1,4 @@
-import { DaosError, IodType, type Iod, type Recx } from '@daos/common';
+import { DaosError, IodType, isDaosError, type Iod, type Recx } from '@daos/common';
 import type { ShardPlace } from '@daos/placement';
 
 import { BOUND_DKEY } from '../bound.js';
@@ -61,6 +61,21 @@ interface Run {
  */
 export async function compareReads(obj: DcObject, options: ObjOptions = {}): Promise<void> {
   obj.check(false);
+  try {
+    await compareAll(obj, options);
+  } catch (error) {
+    if (!isDaosError(error, 'MISMATCH') || options.epoch !== undefined || options.tx) throw error;
+    // A write may have come between the reads of two replicas. Only this second pass has an epoch, because aggregation can overtake that.
+    const { system } = obj.cont.pool;
+    await compareAll(obj, { ...options, epoch: system.serverTime?.() ?? system.hlc.get() }).catch((again: unknown) => {
+      throw isDaosError(again, 'EP_OLD')
+        ? new DaosError('MISMATCH', `${error.detail}, unless it was being written: check a snapshot`)
+        : again;
+    });
+  }
+}
+
+async function compareAll(obj: DcObject, options: ObjOptions): Promise<void> {
   if (obj.erasure) {
     const { erasure, groupCount } = obj;
     const canSpare = Array.from({ length: groupCount }, (_, group) => obj.placesOf(group)).some((places) => isComplete(obj, places));
