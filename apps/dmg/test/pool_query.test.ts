@@ -128,7 +128,9 @@ describe('dmg pool list', () => {
 
   it('and query show the feature levels that an upgrade adds', async () => {
     const replies = { ListPools: listed, PoolQuery: pool({ shardUpgrade: 'needed', featureLevel: 3, upgradeFeatureLevel: 4 }) };
-    expect((await dmg(replies, 'pool', 'query', 'p1')).out.match(/Feature level.*/g)).toEqual(['Feature level 4 adds: bounded files']);
+    const { out } = await dmg(replies, 'pool', 'query', 'p1');
+    expect(out.match(/Feature level.*/g)).toEqual(['Feature level 4 adds: bounded files']);
+    expect(out).toContain('rules out a downgrade');
     expect((await dmg(replies, '-j', 'pool', 'list')).out).toMatch(/"feature_level": 3,\s+"upgrade_feature_level": 4/);
   });
 

@@ -115,7 +115,7 @@ export function formatPoolQuery(pool: PoolInfo): string {
 
 function levelLines({ featureLevel = 0, upgradeFeatureLevel = 0 }: PoolInfo): string[] {
   const missing = FEATURE_LEVELS.filter(({ level }) => level > featureLevel && level <= upgradeFeatureLevel);
-  return missing.map(({ level, enables }) => `- Feature level ${level} adds: ${enables}`);
+  return [...missing.map(({ level, enables }) => `- Feature level ${level} adds: ${enables}`), '- The upgrade rules out a downgrade.'];
 }
 
 function healthLines(pool: PoolInfo): string[] {
