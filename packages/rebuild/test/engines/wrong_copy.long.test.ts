@@ -1,15 +1,23 @@
-import { ContProp, DaosError, IodType, ObjectType, objectClassByName, objectIdEncode } from '@daos/common';
+import { createHash } from 'node:crypto';
+
+import { ContProp, DaosError, EPOCH_MAX, IodType, ObjectType, objectClassByName, objectIdEncode } from '@daos/common';
 import { dcContCreate, dcContOpen } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';
 import { dcObjFetch, dcObjOpen, dcObjUpdate } from '@daos/object/dc';
-import { dsPoolSvcDrain } from '@daos/pool/ds';
+import { dsPoolSvcDrain, dsPoolSvcExclude, dsPoolSvcExtend, dsPoolSvcReint } from '@daos/pool/ds';
 
 import { RebuildOp } from '../../src/rpc.js';
-import { Engines } from './engines.js';
+import { Engines, TARGETS } from './engines.js';
 
 const KEY = Buffer.from('key');
 const VALUE = Buffer.alloc(100_000, 'value');
 const IOD = { akey: KEY, type: IodType.SINGLE, size: VALUE.length, recxs: [] };
+
+function objectsOf(cont: Awaited<ReturnType<typeof dcContOpen>>, className: string, count: number) {
+  const { redundancy, groupCount } = objectClassByName(className)!;
+  const oidOf = (i: number) => objectIdEncode({ hi: 0n, lo: BigInt(i + 1) }, ObjectType.MULTI_HASHED, redundancy, groupCount);
+  return Array.from({ length: count }, (_, i) => dcObjOpen(cont, oidOf(i), { writable: true }));
+}
 
 describe.each(['with', 'without'])('an only copy %s checksums that is damaged on its way to another rank', (kind) => {
   let engines: Engines;
@@ -21,10 +29,7 @@ describe.each(['with', 'without'])('an only copy %s checksums that is damaged on
     const pool = await engines.connect();
     const props = [{ number: ContProp.REDUN_LVL, value: 1n }, ...(kind === 'with' ? [] : [{ number: ContProp.CSUM, value: 0n }])];
     const cont = await dcContOpen(pool, await dcContCreate(pool, { props }), { flags: ContOpenFlag.RW });
-    const { redundancy, groupCount } = objectClassByName('S1')!;
-    const objects = [1n, 2n, 3n, 4n, 5n, 6n].map((lo) =>
-      dcObjOpen(cont, objectIdEncode({ hi: 0n, lo }, ObjectType.MULTI_HASHED, redundancy, groupCount), { writable: true }),
-    );
+    const objects = objectsOf(cont, 'S1', 6);
     for (const obj of objects) await dcObjUpdate(obj, KEY, [IOD], [VALUE]);
     const { xs } = engines.engine(0);
     await xs.onTarget(0, 'probe.damageReads', damaged);
@@ -44,5 +49,44 @@ describe.each(['with', 'without'])('an only copy %s checksums that is damaged on
   it('is repaired, or stays on the old rank, if every copy is wrong', async () => {
     const outcome = kind === 'with' ? 'drained' : `Error: the run failed with ${new DaosError('MISMATCH').status}`;
     expect(await drain(1000)).toEqual({ outcome, areIntact: Array(6).fill(true) });
+  });
+});
+
+describe.each(['S1', 'RP_2G1'])('the last copies of %s objects, which returning ranks hand over to a new one,', (className) => {
+  let engines: Engines;
+  beforeEach(() => (engines = new Engines()).start(4, 3));
+  afterEach(() => engines.stop());
+
+  async function move(change: Promise<{ mapVersion: number }>, without: number[] = []): Promise<number> {
+    await engines.run(RebuildOp.REBUILD, (await change).mapVersion, without);
+    return engines.finish();
+  }
+
+  it('stay where they are if they are damaged on their way', async () => {
+    const pool = await engines.connect();
+    const uuid = await dcContCreate(pool, { props: [{ number: ContProp.REDUN_LVL, value: 1n }] });
+    const objects = objectsOf(await dcContOpen(pool, uuid, { flags: ContOpenFlag.RW }), className, 24);
+    for (const obj of objects) await dcObjUpdate(obj, KEY, [IOD], [VALUE]);
+    const [{ xs }, ranks] = [engines.engine(0), [{ rank: 1 }, { rank: 2 }]];
+    await move(dsPoolSvcExclude(xs, engines.svc, ranks, { force: true }), [3]);
+    await engines.createTargets(3);
+    await move(dsPoolSvcExtend(xs, engines.svc, { ranks: [3], targetsPerRank: TARGETS }));
+
+    const returning = dsPoolSvcReint(xs, engines.svc, ranks);
+    await engines.engine(3).xs.onTarget(0, 'probe.damageReads', 1000);
+    await expect(move(returning)).rejects.toThrow(`the run failed with ${new DaosError('MISMATCH').status}`);
+    await engines.engine(3).xs.onTarget(0, 'probe.damageReads', 0);
+    await engines.run(RebuildOp.RECLAIM, await move(returning));
+
+    const digests = new Set<string>();
+    const present = new Set<bigint>();
+    for (const rank of [0, 1, 2, 3]) {
+      for (const unit of await engines.objects(rank, 0, uuid)) {
+        digests.add(String(await engines.content(rank, 0, uuid, unit, [EPOCH_MAX - 1n])).slice(-40));
+        present.add(unit.oid.lo);
+      }
+    }
+    expect(present.size).toBe(24);
+    expect([...digests]).toEqual([createHash('sha1').update(VALUE).digest('hex')]);
   });
 });

@@ -26,6 +26,7 @@ import {
 } from '@daos/vos';
 
 import { REBUILD_READ_INDEX, REBUILD_READ_OUTLINE, type MissingShardMessage } from '../../rpc.js';
+import { damagedByDkey } from '../salvage/damaged_values.js';
 import { ShardSalvage } from '../salvage/shard_salvage.js';
 import { ClientWatch } from './client_watch.js';
 import { digestsAt, forgetMissing, forgetSuperseded, mayHaveEarlierState } from './earlier_state.js';
@@ -66,6 +67,7 @@ export class Pull {
   private readonly lost: LostShards;
   private readonly outdated: OutdatedCells;
   private readonly verifier: CopyVerifier;
+  private readonly isAnyReturning: boolean;
   /** Of the shards that are being filled, over all attempts. */
   private readonly copied = new Map<MissingShardMessage, CopiedDkeys>();
   private readonly copying = new Set<Promise<void>>();
@@ -85,6 +87,7 @@ export class Pull {
     this.lost = new LostShards(context);
     this.outdated = new OutdatedCells(context);
     this.verifier = new CopyVerifier(context);
+    this.isAnyReturning = context.settings.map.targets.some(isReturning);
   }
 
   /** Resolves when all shards are filled. Reports a failure at once, and throws the first when nothing goes on any more. */
@@ -260,7 +263,13 @@ export class Pull {
     return this.copy(vos, shard, {
       // an only replica that stayed here through a failure is older than what the other one has, and no part of it
       settled: isUnreplicated(there) ? 0n : settled,
-      read: (request) => this.read(source, container, there, { ...request, verifies }, true),
+      read: async (request) => {
+        const part = await this.read(source, container, there, { ...request, verifies }, true);
+        // such a copy is compared with no source afterwards, and a second one would not replace it
+        if (!verifies || request.withoutData || !this.copied.get(shard)?.onlyAdds || [...damagedByDkey(part)].length === 0) return part;
+        reads.written(part);
+        throw new DaosError('MISMATCH', `object ${shard.oidHi}.${shard.oidLo} was damaged on its way from rank ${source.rank}`);
+      },
       ...(mayHaveEarlierState(context) && !isUnreplicated(there) && this.comparison(vos, shard, source, settled)),
       written: (part) => reads.written(part),
     });
@@ -325,10 +334,11 @@ export class Pull {
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
     const retry = context.patience();
     const unit = { oid, shard: shard.shard, layoutVersion: shard.layoutVersion };
-    const onlyAdds = await context.lostGroups.has(shard.container, unit);
+    // the only replica of a returning target is added to what others have written meanwhile
+    const onlyAdds = (this.isAnyReturning && isUnreplicated(unit)) || (await context.lostGroups.has(shard.container, unit));
     const copied = this.copied.get(shard) ?? new CopiedDkeys();
-    // The result is meant to differ from the source, so it is not verified against that.
-    if (!onlyAdds) this.copied.set(shard, copied);
+    copied.onlyAdds = onlyAdds;
+    this.copied.set(shard, copied);
     const { digests: _digests, outdated: _outdated, ...uncompared } = from;
     const { records, bytes } = await vosShardCopy(vos, {
       ...(onlyAdds || copied.replacesAll ? { ...uncompared, settled: onlyAdds ? 0n : settings.epoch } : from),

@@ -1,11 +1,10 @@
-import { ComponentFlag, ComponentStatus, DaosError, objectIdToString, type UnitOid, type Uuid } from '@daos/common';
-import { isReturning } from '@daos/common/internal';
+import { ComponentFlag, DaosError, objectIdToString, type UnitOid, type Uuid } from '@daos/common';
 import { getLogger } from '@daos/gurt';
 import { rangeOfDkey } from '@daos/object/internal';
 
 import { isUnreadable, type VerifiedContainer } from '../scrub/target/pool_verifier.js';
 import { scrubberOf } from '../scrub/target/serve.js';
-import { isUnreplicated, readableGroup } from './placement_plan.js';
+import { readableGroup } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { flavoursOf } from './serve_reads.js';
 
@@ -20,6 +19,8 @@ export class CopiedDkeys {
   keys: Uint8Array[] | undefined = [];
   /** What this target had kept has proved wrong, so nothing of it may stay. */
   replacesAll = false;
+  /** The shard keeps what it had, so it equals no source, and only its checksums are verified. */
+  onlyAdds = false;
 
   add(dkeys: readonly Uint8Array[] | undefined): void {
     if (dkeys && this.keys && this.keys.length + dkeys.length <= DKEYS_MAX) this.keys.push(...dkeys.map((key) => Uint8Array.from(key)));
@@ -30,25 +31,21 @@ export class CopiedDkeys {
 /** Verifies the shards that a run has filled, before it can finish: only then does the pool give up the copies that they replace. */
 export class CopyVerifier {
   private readonly containers = new Map<Uuid, Promise<VerifiedContainer | undefined>>();
-  /** The only replica of such a target is added to what others have written meanwhile, so it equals no single source. */
-  private readonly isAnyReturning: boolean;
 
-  constructor(private readonly context: RunContext) {
-    this.isAnyReturning = context.settings.map.targetsByStatus(ComponentStatus.UP).some(isReturning);
-  }
+  constructor(private readonly context: RunContext) {}
 
   /**
    * Reads back the shard; of one that has only caught up with a short absence, what was copied. Corrupt chunks are repaired from the group.
    * False if it is wrong and has to be copied again. After that, DER_MISMATCH if it is to replace a shard in service. Any other finding is
    * reported, and the run goes on.
    */
-  async verify(uuid: Uuid, unit: UnitOid, { keys, replacesAll }: CopiedDkeys): Promise<boolean> {
+  async verify(uuid: Uuid, unit: UnitOid, { keys, replacesAll, onlyAdds }: CopiedDkeys): Promise<boolean> {
     const { xs, settings, placement, signal, self } = this.context;
     const container = await this.container(uuid);
     if (!container) return true;
     const replaces = readableGroup(placement, unit, container).some(({ shard }) => shard === unit.shard);
     const isCatchingUp = !replaces && ((settings.map.targetOf(self.rank, self.target)?.flags ?? 0) & ComponentFlag.DOWN2UP) !== 0;
-    const successor = { isCompared: !(this.isAnyReturning && isUnreplicated(unit)), mayBeCopiedAgain: !replacesAll };
+    const successor = { isCompared: !onlyAdds, mayBeCopiedAgain: !replacesAll };
     const job = { container, unit, successor, isUrgent: true, signal, skips: (_: unknown, error: unknown) => isUnreadable(error) };
     for (const range of keys && isCatchingUp ? keys.map((dkey) => rangeOfDkey(dkey, flavoursOf(unit.oid))) : [{}]) {
       const { isSuccessorWrong, finding } = await scrubberOf(xs, settings.pool).verifier.verify({ ...job, ...range });
