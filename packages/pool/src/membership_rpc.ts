@@ -236,5 +236,5 @@ export const POOL_FAILURE_MAPS = defineServiceRpc({
   index: 221,
   callers: 'servers',
   request: {},
-  reply: { maps: f.array(f.struct({ version: f.u32, bytes: f.bytes })) },
+  reply: { maps: f.array(f.struct({ version: f.u32, bytes: f.bytes })), gap: f.u32 },
 });

@@ -32,5 +32,5 @@ export { dsPoolSvcScrub } from './membership/client.js';
 export type { PoolDamage, PoolScrub } from './service/pool_scrub.js';
 export { DamageState, ScrubAction, type PoolDeviceErrors, type PoolScrubCounts, type PoolScrubRun } from '../scrub_rpc.js';
 export { MAP_FLAG_LEVELS, raiseLevelFor } from './level/formats.js';
-export { failureMapsAfter, isMissingIn } from './membership/failure_maps.js';
+export { failureMapsAfter, isMissingIn, type FailureMaps } from './membership/failure_maps.js';
 export { dsPoolFailureMaps } from './membership/serve_failure_maps.js';

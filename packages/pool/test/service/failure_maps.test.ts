@@ -11,6 +11,7 @@ const FROZEN =
   '0002000000000800000000000000000000010000000200000001000000000000000100000000040100010000000000000001000000010000000100000000000000' +
   '0100000000040000020000000100000001000000010000000100000000000000010000000004010003000000010000000100000001000000010000000000000001' +
   '000000';
+const FROZEN_GAP = '91cd012c';
 
 let fixture: ServiceFixture;
 beforeEach(async () => {
@@ -26,7 +27,7 @@ async function change(op: MapOp, target: number): Promise<void> {
 
 /** The targets that are down in each map. */
 async function recorded(): Promise<number[][]> {
-  const maps = decodeMaps(await fixture.service.read(failureMaps));
+  const { maps } = decodeMaps(await fixture.service.read(failureMaps));
   return maps.map((map) => map.targetsByStatus(ComponentStatus.DOWN).map(({ id }) => id));
 }
 
@@ -43,16 +44,21 @@ it('keeps one map for each outage, until its targets are back', async () => {
   expect(await recorded()).toEqual([[2]]);
 });
 
-it('keeps the last 64', async () => {
+it('keeps the last 64, and the version of the last one dropped', async () => {
   await change(MapOp.EXCLUDE, 0);
   for (let i = 0; i < 66; i++) {
     for (const op of [MapOp.EXCLUDE, MapOp.FINISH_REBUILD]) await change(op, 1);
     await bringBack(1);
   }
   expect(await recorded()).toHaveLength(64);
+  const { maps, gap } = await fixture.service.read(failureMaps);
+  // each round takes four versions
+  expect(gap).toBe(maps[0]!.version - 4);
 });
 
 it('reads the record of 0.8.0', async () => {
   await fixture.service.change(async (tx) => tx.update(PATH_ROOT, PoolKey.FAILURE_MAPS, Buffer.from(FROZEN, 'hex')));
+  await fixture.service.change(async (tx) => tx.update(PATH_ROOT, PoolKey.FAILURE_GAP, Buffer.from(FROZEN_GAP, 'hex')));
   expect(await recorded()).toEqual([[0]]);
+  expect((await fixture.service.read(failureMaps)).gap).toBe(300);
 });

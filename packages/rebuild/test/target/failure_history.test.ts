@@ -50,3 +50,18 @@ describe('an outage of two ranks', () => {
     expect(lostAfter(OUTAGE, after(BUILT, OUTAGE).version)).toEqual([]);
   });
 });
+
+describe('without the map of an outage, a returning rank keeps its shards of the lost groups', () => {
+  function expectKept(unrecorded: Step[], recorded: Step[], since: number): void {
+    const history = historyOf(after(BUILT, unrecorded), recorded);
+    const map = after(BUILT, [...unrecorded, ...recorded]);
+    const lost = lostWith1And2(BUILT);
+    expect(lost.length).toBeGreaterThan(0);
+    expect(lost.filter((unit) => history.holdersOfLost(map, map.targetsOfRank(2), unit, RULES, since).length > 0)).toEqual(lost);
+  }
+
+  it('if it has failed again since', () => expectKept([...OUTAGE, back(2), finish], [fail(2), finish, back(2)], BUILT.version));
+
+  it('if the other rank was already down when the container was created', () =>
+    expectKept([...OUTAGE, back(2)], [], fail(1)(BUILT).version));
+});

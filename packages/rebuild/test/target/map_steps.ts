@@ -9,7 +9,7 @@ import {
   type PoolTarget,
 } from '@daos/common';
 import { isExcluded } from '@daos/common/internal';
-import { failureMapsAfter } from '@daos/pool/internal';
+import { failureMapsAfter, type FailureMaps } from '@daos/pool/internal';
 
 import { FailureHistory } from '../../src/ds/target/failure_history.js';
 
@@ -37,11 +37,13 @@ export const extend: Step = (map) => {
 export const after = (map: PoolMap, steps: Step[]) => steps.reduce((last, step) => step(last), map);
 
 /** What the pool service has recorded after the steps. */
-export function historyOf(start: PoolMap, steps: Step[]): FailureHistory {
-  let [map, maps]: [PoolMap, PoolMap[]] = [start, []];
+export const historyOf = (start: PoolMap, steps: Step[]) => new FailureHistory(recordOf(start, steps));
+
+export function recordOf(start: PoolMap, steps: Step[]): FailureMaps {
+  let [map, maps]: [PoolMap, FailureMaps] = [start, { maps: [], gap: 0 }];
   for (const step of steps) {
     const next = step(map);
     [map, maps] = [next, failureMapsAfter(maps, map, next)];
   }
-  return new FailureHistory(maps);
+  return maps;
 }

@@ -6,7 +6,7 @@ import { poolPlacement } from '@daos/placement';
 import { FailureHistory } from '../../src/ds/target/failure_history.js';
 import { readableGroup } from '../../src/ds/target/placement_plan.js';
 import { StrandedShards } from '../../src/ds/target/stranded.js';
-import { after, back, drain, extend, fail, finish, historyOf, type Step } from './map_steps.js';
+import { after, back, drain, extend, fail, finish, historyOf, recordOf, type Step } from './map_steps.js';
 
 const RULES = { faultLevel: ComponentType.RANK };
 const BUILT = poolMapBuild({ ranks: [0, 1, 2, 3], targetsPerRank: 2 });
@@ -66,7 +66,8 @@ describe('a returning target', () => {
       const [before, absence] = [steps(), [fail(1, seed % 2 === 0), ...steps()]];
       const { needed, announced } = moves(before, absence);
       expect({ seed, announced }).toEqual({ seed, announced: needed });
-      const guessed = moves(before, absence, new FailureHistory([])).announced;
+      expect({ seed, gap: recordOf(BUILT, [...before, ...absence]).gap }).toEqual({ seed, gap: 0 });
+      const guessed = moves(before, absence, new FailureHistory()).announced;
       expect({ seed, lost: needed.filter((move) => !guessed.includes(move)) }).toEqual({ seed, lost: [] });
     }
   });

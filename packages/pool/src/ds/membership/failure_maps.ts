@@ -5,8 +5,10 @@ import type { RdbQueries, RdbTx } from '@daos/rdb';
 
 import { isMissing } from '../health/tolerance.js';
 import { PATH_ROOT, PoolKey } from '../service/layout.js';
+import { isOutAfterFailure } from './return_plan.js';
 
 const CODEC = messageCodec({ maps: f.array(f.struct({ version: f.u32, bytes: f.bytes })) });
+const GAP_CODEC = messageCodec({ version: f.u32 });
 const { DOWN, NEW, UPIN } = ComponentStatus;
 /** Beyond either limit, the oldest are dropped. */
 const MAPS_MAX = 64;
@@ -17,32 +19,44 @@ export interface EncodedMap {
   readonly bytes: Uint8Array;
 }
 
-/** Oldest first. A leader of 0.7.0 records none. */
-export function failureMaps(tx: RdbQueries): readonly EncodedMap[] {
-  const bytes = tx.lookup(PATH_ROOT, PoolKey.FAILURE_MAPS);
-  return bytes ? CODEC.decode(bytes).maps : [];
+export interface FailureMaps<Map = PoolMap> {
+  /** Oldest first. */
+  readonly maps: readonly Map[];
+  /** An outage up to this map version may have no map: that was dropped, or the leader ran 0.7.0, which records none. */
+  readonly gap: number;
 }
 
-export function decodeMaps(maps: readonly EncodedMap[]): PoolMap[] {
-  return maps.map(({ bytes, version }) => PoolMap.decode(bytes, version));
+export function failureMaps(tx: RdbQueries): FailureMaps<EncodedMap> {
+  const [maps, gap] = [PoolKey.FAILURE_MAPS, PoolKey.FAILURE_GAP].map((key) => tx.lookup(PATH_ROOT, key));
+  return { maps: maps ? CODEC.decode(maps).maps : [], gap: gap ? GAP_CODEC.decode(gap).version : 0 };
+}
+
+export function decodeMaps({ maps, gap }: FailureMaps<EncodedMap>): FailureMaps {
+  return { maps: maps.map(({ bytes, version }) => PoolMap.decode(bytes, version)), gap };
 }
 
 /** `tx` replaces the map `before`. */
 export function noteFailures(tx: RdbTx, before: PoolMap, map: PoolMap): void {
   const stored = decodeMaps(failureMaps(tx));
   const next = failureMapsAfter(stored, before, map);
-  if (next.length === stored.length && next.at(-1) === stored.at(-1)) return;
-  const maps = next.slice(-MAPS_MAX).map((one) => ({ version: one.version, bytes: one.encode() }));
-  while (maps.length > 1 && maps.reduce((sum, { bytes }) => sum + bytes.length, 0) > BYTES_MAX) maps.shift();
-  tx.update(PATH_ROOT, PoolKey.FAILURE_MAPS, CODEC.encode({ maps }));
+  let { gap } = next;
+  if (next.maps.length !== stored.maps.length || next.maps.at(-1) !== stored.maps.at(-1)) {
+    const maps = next.maps.map((one) => ({ version: one.version, bytes: one.encode() }));
+    const isOverLimit = (): boolean => maps.length > MAPS_MAX || maps.reduce((sum, { bytes }) => sum + bytes.length, 0) > BYTES_MAX;
+    while (maps.length > 1 && isOverLimit()) gap = Math.max(gap, maps.shift()?.version ?? 0);
+    tx.update(PATH_ROOT, PoolKey.FAILURE_MAPS, CODEC.encode({ maps }));
+  }
+  if (gap !== stored.gap) tx.update(PATH_ROOT, PoolKey.FAILURE_GAP, GAP_CODEC.encode({ version: gap }));
 }
 
-export function failureMapsAfter(stored: readonly PoolMap[], before: PoolMap, map: PoolMap): PoolMap[] {
+export function failureMapsAfter({ maps, gap: storedGap }: FailureMaps, before: PoolMap, map: PoolMap): FailureMaps {
+  const unrecorded = before.targets.filter((target) => isOutAfterFailure(target, 0) && !maps.some((one) => isMissingIn(one, target)));
+  const gap = unrecorded.reduce((last, { failSeq }) => Math.max(last, failSeq), storedGap);
   const isOut = ({ id }: PoolTarget): boolean => ![UPIN, NEW, undefined].some((status) => status === map.targetById(id)?.status);
-  const kept = stored.filter(({ targets }) => targets.filter(isMissing).some(isOut));
-  if (!map.targetsByStatus(DOWN).some(({ id, failSeq }) => before.targetById(id)?.failSeq !== failSeq)) return kept;
+  const kept = maps.filter(({ targets }) => targets.filter(isMissing).some(isOut));
+  if (!map.targetsByStatus(DOWN).some(({ id, failSeq }) => before.targetById(id)?.failSeq !== failSeq)) return { maps: kept, gap };
   const isContinued = ({ targets }: PoolMap): boolean => targets.filter(isMissing).every((target) => isMissingIn(map, target));
-  return [...kept.filter((one) => !isContinued(one)), map];
+  return { maps: [...kept.filter((one) => !isContinued(one)), map], gap };
 }
 
 /** Whether a map has this failure of a target, before its rebuild. */

@@ -1,4 +1,4 @@
-import { UUID_NIL, type PoolMap, type Uuid } from '@daos/common';
+import { UUID_NIL, type Uuid } from '@daos/common';
 import { orEarlier } from '@daos/common/internal';
 import type { TargetXstream } from '@daos/engine';
 
@@ -6,21 +6,21 @@ import { dcRsvcCall } from '../../dc/service_call.js';
 import { POOL_FAILURE_MAPS } from '../../membership_rpc.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
-import { decodeMaps, failureMaps, type EncodedMap } from './failure_maps.js';
+import { decodeMaps, failureMaps, type EncodedMap, type FailureMaps } from './failure_maps.js';
 
 const FETCH = 'pool.fetchFailureMaps';
 const TIMEOUT_MS = 30_000;
 
 /** Asks the leader for the `failureMaps`. */
-export async function dsPoolFailureMaps(xs: TargetXstream, pool: Uuid): Promise<PoolMap[]> {
-  return decodeMaps(await xs.onSystem<Uuid, readonly EncodedMap[]>(FETCH, pool));
+export async function dsPoolFailureMaps(xs: TargetXstream, pool: Uuid): Promise<FailureMaps> {
+  return decodeMaps(await xs.onSystem<Uuid, FailureMaps<EncodedMap>>(FETCH, pool));
 }
 
 export function serveFailureMaps(system: PoolSystem): void {
-  servePoolRpc(system, POOL_FAILURE_MAPS, async ({ service }) => ({ body: { maps: await service.read(failureMaps) } }), {
+  servePoolRpc(system, POOL_FAILURE_MAPS, async ({ service }) => ({ body: await service.read(failureMaps) }), {
     serverOnly: true,
   });
-  system.xs.operation(FETCH, (pool: Uuid): Promise<readonly EncodedMap[]> => {
+  system.xs.operation(FETCH, (pool: Uuid): Promise<FailureMaps<EncodedMap>> => {
     const asking = dcRsvcCall(
       system.peer(pool),
       POOL_FAILURE_MAPS,
@@ -29,8 +29,8 @@ export function serveFailureMaps(system: PoolSystem): void {
       { timeoutMs: TIMEOUT_MS, signal: system.stopping.signal },
     );
     return orEarlier(
-      asking.then(({ body }) => body.maps),
-      () => [],
+      asking.then(({ body }) => body),
+      () => ({ maps: [], gap: 0 }),
     );
   });
 }

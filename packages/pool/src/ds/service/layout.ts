@@ -42,6 +42,7 @@ export const PoolKey = {
   REBUILD_HOLD: rdbStringKey('rebuild_hold_v1'),
   /** See `failureMaps`. */
   FAILURE_MAPS: rdbStringKey('failure_maps_v1'),
+  FAILURE_GAP: rdbStringKey('failure_gap_v1'),
   /** See `revertedFailures`. */
   REVERTED_FAILURES: rdbStringKey('reverted_failures_v1'),
   /** Scrubs, damaged objects and the errors of devices: see `ScrubRecord` of `@daos/rebuild`. */

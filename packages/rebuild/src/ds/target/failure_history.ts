@@ -1,17 +1,21 @@
 import { objectIdClass, type PoolMap, type PoolTarget, type UnitOid } from '@daos/common';
 import { poolPlacement, type Placement, type ShardPlace } from '@daos/placement';
-import { isMissingIn } from '@daos/pool/internal';
+import { isOutAfterFailure } from '@daos/pool/ds';
+import { isMissingIn, type FailureMaps } from '@daos/pool/internal';
 
+import { isGroupLost } from './audit.js';
 import { isReadable, servedGroup, type PlaceRules } from './placement_plan.js';
 
 type Rules = Pick<PlaceRules, 'faultLevel'>;
+export type Holder = Pick<ShardPlace, 'targetId' | 'shard'>;
 
 /** Where the shards were when targets failed, from the maps that the pool service has kept. */
 export class FailureHistory {
   private readonly placements: readonly Placement[];
+  private readonly gap: number;
 
-  /** Oldest first. */
-  constructor(maps: readonly PoolMap[]) {
+  constructor({ maps, gap }: FailureMaps = { maps: [], gap: 0 }) {
+    this.gap = gap;
     this.placements = maps.map((map) => poolPlacement(map));
   }
 
@@ -32,6 +36,17 @@ export class FailureHistory {
       const healthy = { faultLevel: rules.faultLevel, layoutVersion, forClients: true, version: since };
       return since < placement.map.version && placement.placeObject(oid, healthy).shards.some(isOwn);
     });
+  }
+
+  /** If a shard's group has lost more than it tolerates after a map version: which shards of it the `failed` targets of `map` may hold. */
+  holdersOfLost(map: PoolMap, failed: readonly PoolTarget[], unit: UnitOid, rules: Rules, since: number): Holder[] {
+    const known = this.placesOfLost(unit, rules, since).filter(({ targetId }) => failed.some(({ id }) => id === targetId));
+    const unknown = failed.filter((target) => target.failSeq > since && (this.gap > since || !this.knows(target)));
+    if (unknown.length === 0) return known;
+    // Without the map of an outage, the audit's overestimate applies. It can bring deleted data back.
+    const start = map.targets.reduce((first, one) => (isOutAfterFailure(one, since) ? Math.min(first, one.failSeq - 1) : first), since);
+    if (!isGroupLost(poolPlacement(map), unit, { faultLevel: rules.faultLevel, since: start })) return known;
+    return [...known, ...unknown.map(({ id }) => ({ targetId: id, shard: unit.shard }))];
   }
 
   /** If a shard's group has lost more than it tolerates after a map version: its places that were missing then, or have failed since. */

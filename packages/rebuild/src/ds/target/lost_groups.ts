@@ -2,11 +2,9 @@ import type { PoolMap, PoolTarget, UnitOid, Uuid } from '@daos/common';
 import { dsContPlacement } from '@daos/container/ds';
 import { dsContHealth } from '@daos/container/internal';
 import type { TargetXstream } from '@daos/engine';
-import { poolPlacement } from '@daos/placement';
 import { dsPoolFailureMaps } from '@daos/pool/internal';
 
-import { isGroupLost } from './audit.js';
-import { FailureHistory } from './failure_history.js';
+import { FailureHistory, type Holder } from './failure_history.js';
 import { isUnreplicated } from './placement_plan.js';
 
 /** Makes a request of the pool's leader. Undefined when its container is gone. */
@@ -37,7 +35,7 @@ export class LostGroups {
   ) {}
 
   async history(): Promise<FailureHistory> {
-    this.fetched ??= new FailureHistory((await this.ask(() => dsPoolFailureMaps(this.xs, this.pool))) ?? []);
+    this.fetched ??= new FailureHistory(await this.ask(() => dsPoolFailureMaps(this.xs, this.pool)));
     return this.fetched;
   }
 
@@ -55,15 +53,9 @@ export class LostGroups {
     return (await this.holders(container, unit)).some(({ targetId, shard }) => targetId === own.id && shard === unit.shard);
   }
 
-  private async holders(container: Uuid, unit: UnitOid): Promise<{ readonly targetId: number; readonly shard: number }[]> {
+  private async holders(container: Uuid, unit: UnitOid): Promise<Holder[]> {
     const unclean = this.failed.length > 0 && !isUnreplicated(unit) && (await this.uncleanOf(container));
-    if (!unclean) return [];
-    const { history, since } = unclean;
-    const known = history.placesOfLost(unit, unclean, since).filter(({ targetId }) => this.failed.some(({ id }) => id === targetId));
-    // Without the map of a failure, the audit's overestimate applies. It can bring deleted data back.
-    const unknown = this.failed.filter((target) => target.failSeq > since && !history.knows(target));
-    const mayHold = unknown.length > 0 && isGroupLost(poolPlacement(this.map), unit, unclean) ? unknown : [];
-    return [...known, ...mayHold.map(({ id }) => ({ targetId: id, shard: unit.shard }))];
+    return unclean ? unclean.history.holdersOfLost(this.map, this.failed, unit, unclean, unclean.since) : [];
   }
 
   private uncleanOf(container: Uuid): Promise<Unclean | undefined> {
