@@ -44,7 +44,9 @@ it('keeps one map for each outage, until its targets are back', async () => {
   expect(await recorded()).toEqual([[2]]);
 });
 
-it('keeps the last 64, and the version of the last one dropped', async () => {
+it('keeps the last 64, and while a container is unclean, the version of the last one dropped', async () => {
+  let containers = [{ unclean: true }];
+  Object.assign(fixture.service, { containerStates: () => containers });
   await change(MapOp.EXCLUDE, 0);
   for (let i = 0; i < 66; i++) {
     for (const op of [MapOp.EXCLUDE, MapOp.FINISH_REBUILD]) await change(op, 1);
@@ -54,6 +56,9 @@ it('keeps the last 64, and the version of the last one dropped', async () => {
   const { maps, gap } = await fixture.service.read(failureMaps);
   // each round takes four versions
   expect(gap).toBe(maps[0]!.version - 4);
+  containers = [{ unclean: false }];
+  await change(MapOp.FINISH_REBUILD, 0);
+  expect((await fixture.service.read(failureMaps)).gap).toBe(0);
 });
 
 it('reads the record of 0.8.0', async () => {

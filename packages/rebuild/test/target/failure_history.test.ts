@@ -4,8 +4,9 @@ import { seedsOf } from '@daos/gurt/testing';
 import { poolPlacement } from '@daos/placement';
 
 import { isGroupLost } from '../../src/ds/target/audit.js';
+import { FailureHistory } from '../../src/ds/target/failure_history.js';
 import { readableGroup } from '../../src/ds/target/placement_plan.js';
-import { after, back, drain, extend, fail, finish, historyOf, type Step } from './map_steps.js';
+import { after, back, drain, extend, fail, finish, historyOf, recordOf, type Step } from './map_steps.js';
 
 const RULES = { faultLevel: ComponentType.RANK };
 const BUILT = poolMapBuild({ ranks: [0, 1, 2, 3, 4, 5, 6], targetsPerRank: 2 });
@@ -64,4 +65,16 @@ describe('without the map of an outage, a returning rank keeps its shards of the
 
   it('if the other rank was already down when the container was created', () =>
     expectKept([...OUTAGE, back(2)], [], fail(1)(BUILT).version));
+
+  it('if both apply', () => expectKept([...OUTAGE, back(2), finish], [fail(2), finish, back(2)], fail(1)(BUILT).version));
+});
+
+it('a tolerated failure without a map does not blur a later outage', () => {
+  const start = after(BUILT, [fail(3), finish]);
+  const steps = [...OUTAGE, back(2)];
+  const isUnclean = (map: PoolMap) => map.targetsOfRank(2).every(({ failSeq }) => failSeq > 1);
+  const history = new FailureHistory(recordOf(start, steps, isUnclean));
+  const map = after(start, steps);
+  const kept = UNITS.filter((unit) => history.holdersOfLost(map, map.targetsOfRank(2), unit, RULES, BUILT.version).length > 0);
+  expect(kept).toEqual(lostWith1And2(start));
 });

@@ -39,11 +39,12 @@ export const after = (map: PoolMap, steps: Step[]) => steps.reduce((last, step) 
 /** What the pool service has recorded after the steps. */
 export const historyOf = (start: PoolMap, steps: Step[]) => new FailureHistory(recordOf(start, steps));
 
-export function recordOf(start: PoolMap, steps: Step[]): FailureMaps {
+export function recordOf(start: PoolMap, steps: Step[], isUnclean = (_: PoolMap) => true): FailureMaps {
   let [map, maps]: [PoolMap, FailureMaps] = [start, { maps: [], gap: 0 }];
   for (const step of steps) {
     const next = step(map);
-    [map, maps] = [next, failureMapsAfter(maps, map, next)];
+    maps = failureMapsAfter(maps, map, next, isUnclean.bind(null, map));
+    map = next;
   }
   return maps;
 }

@@ -35,10 +35,10 @@ export function decodeMaps({ maps, gap }: FailureMaps<EncodedMap>): FailureMaps 
   return { maps: maps.map(({ bytes, version }) => PoolMap.decode(bytes, version)), gap };
 }
 
-/** `tx` replaces the map `before`. */
-export function noteFailures(tx: RdbTx, before: PoolMap, map: PoolMap): void {
+/** `tx` replaces the map `before`, under which `hasUnclean` tells whether some container is unclean. */
+export function noteFailures(tx: RdbTx, before: PoolMap, map: PoolMap, hasUnclean: () => boolean): void {
   const stored = decodeMaps(failureMaps(tx));
-  const next = failureMapsAfter(stored, before, map);
+  const next = failureMapsAfter(stored, before, map, hasUnclean);
   let { gap } = next;
   if (next.maps.length !== stored.maps.length || next.maps.at(-1) !== stored.maps.at(-1)) {
     const maps = next.maps.map((one) => ({ version: one.version, bytes: one.encode() }));
@@ -49,9 +49,17 @@ export function noteFailures(tx: RdbTx, before: PoolMap, map: PoolMap): void {
   if (gap !== stored.gap) tx.update(PATH_ROOT, PoolKey.FAILURE_GAP, GAP_CODEC.encode({ version: gap }));
 }
 
-export function failureMapsAfter({ maps, gap: storedGap }: FailureMaps, before: PoolMap, map: PoolMap): FailureMaps {
-  const unrecorded = before.targets.filter((target) => isOutAfterFailure(target, 0) && !maps.some((one) => isMissingIn(one, target)));
-  const gap = unrecorded.reduce((last, { failSeq }) => Math.max(last, failSeq), storedGap);
+/** The stored gap, or the end of the failures in `map` that are later than the last recorded one. */
+export function gapIn({ maps, gap }: FailureMaps<{ readonly version: number }>, map: PoolMap): number {
+  const unrecorded = map.targets.filter((target) => isOutAfterFailure(target, 0) && target.failSeq > (maps.at(-1)?.version ?? 0));
+  return unrecorded.reduce((last, { failSeq, inOutVersion }) => Math.max(last, failSeq, inOutVersion), gap);
+}
+
+export function failureMapsAfter(stored: FailureMaps, before: PoolMap, map: PoolMap, hasUnclean: () => boolean): FailureMaps {
+  const { maps } = stored;
+  let gap = gapIn(stored, before);
+  // No earlier outage has cost anything.
+  if (gap > 0 && !hasUnclean()) gap = 0;
   const isOut = ({ id }: PoolTarget): boolean => ![UPIN, NEW, undefined].some((status) => status === map.targetById(id)?.status);
   const kept = maps.filter(({ targets }) => targets.filter(isMissing).some(isOut));
   if (!map.targetsByStatus(DOWN).some(({ id, failSeq }) => before.targetById(id)?.failSeq !== failSeq)) return { maps: kept, gap };

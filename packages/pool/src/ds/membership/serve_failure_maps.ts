@@ -6,7 +6,7 @@ import { dcRsvcCall } from '../../dc/service_call.js';
 import { POOL_FAILURE_MAPS } from '../../membership_rpc.js';
 import { servePoolRpc } from '../serve.js';
 import type { PoolSystem } from '../system.js';
-import { decodeMaps, failureMaps, type EncodedMap, type FailureMaps } from './failure_maps.js';
+import { decodeMaps, failureMaps, gapIn, type EncodedMap, type FailureMaps } from './failure_maps.js';
 
 const FETCH = 'pool.fetchFailureMaps';
 const TIMEOUT_MS = 30_000;
@@ -17,9 +17,15 @@ export async function dsPoolFailureMaps(xs: TargetXstream, pool: Uuid): Promise<
 }
 
 export function serveFailureMaps(system: PoolSystem): void {
-  servePoolRpc(system, POOL_FAILURE_MAPS, async ({ service }) => ({ body: await service.read(failureMaps) }), {
-    serverOnly: true,
-  });
+  servePoolRpc(
+    system,
+    POOL_FAILURE_MAPS,
+    async ({ service }) => {
+      const stored = await service.read(failureMaps);
+      return { body: { ...stored, gap: gapIn(stored, service.map) } };
+    },
+    { serverOnly: true },
+  );
   system.xs.operation(FETCH, (pool: Uuid): Promise<FailureMaps<EncodedMap>> => {
     const asking = dcRsvcCall(
       system.peer(pool),

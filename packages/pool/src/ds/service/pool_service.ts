@@ -385,7 +385,7 @@ export class PoolService implements RsvcLeader {
     tx.update(PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
     tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
     noteRevertedFailures(tx, before, map);
-    noteFailures(tx, before, map);
+    noteFailures(tx, before, map, () => this.containerStates(tx).some(({ unclean }) => unclean));
     return () => {
       this.currentMap = map;
       this.inTerm?.mapChanged();
