@@ -1,10 +1,11 @@
 import { createHash } from 'node:crypto';
 
-import { EPOCH_MAX, IodType, isDaosError, type Epoch, type UnitOid } from '@daos/common';
+import { DaosError, EPOCH_MAX, IodType, isDaosError, type Epoch, type UnitOid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
 import type { EngineModule } from '@daos/engine';
 import { telemetry } from '@daos/gurt';
 import { OBJ_SUMMARIZE } from '@daos/object/internal';
+import { OBJ_HISTORY_READ } from '@daos/object/rpc';
 import { POOL_CHILDREN, dsPoolChildLookup, type PoolChildren } from '@daos/pool/ds';
 import { vosShardExport, vosShardImport, vosShardObjects, type VosContainer } from '@daos/vos';
 
@@ -80,7 +81,10 @@ export const probeModule: EngineModule = {
       readsToDamage = count;
       return left;
     });
+    let repairReadsToDrop = 0;
+    xs.operation('probe.dropRepairReads', (count: number) => void (repairReadsToDrop = count));
     xs.cart.call = (to, rpc, ...rest) => {
+      if (rpc.name === OBJ_HISTORY_READ.name && repairReadsToDrop-- > 0) return Promise.reject(new DaosError('TIMEDOUT'));
       if (readsToDamage > 0 && rpc.name === REBUILD_READ.name) return call(to, rpc, ...rest).then(damaged);
       if (rpc.name !== OBJ_SUMMARIZE.name) return call(to, rpc, ...rest);
       summaries++;

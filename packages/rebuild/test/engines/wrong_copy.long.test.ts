@@ -62,22 +62,41 @@ describe.each(['S1', 'RP_2G1'])('the last copies of %s objects, which returning 
     return engines.finish();
   }
 
-  it('stay where they are if they are damaged on their way', async () => {
+  /** Begins the return. With `hasCorruptPast`, the sources fail their own checksums, so a damaged reply is stored. */
+  async function strand(hasCorruptPast: boolean) {
     const pool = await engines.connect();
     const uuid = await dcContCreate(pool, { props: [{ number: ContProp.REDUN_LVL, value: 1n }] });
     const objects = objectsOf(await dcContOpen(pool, uuid, { flags: ContOpenFlag.RW }), className, 24);
-    for (const obj of objects) await dcObjUpdate(obj, KEY, [IOD], [VALUE]);
     const [{ xs }, ranks] = [engines.engine(0), [{ rank: 1 }, { rank: 2 }]];
+    if (hasCorruptPast) {
+      for (const obj of objects) await dcObjUpdate(obj, KEY, [{ ...IOD, size: 10_000 }], [VALUE.subarray(0, 10_000)]);
+      for (const { rank } of ranks) for (const unit of await engines.objects(rank, 0, uuid)) await engines.damage(rank, 0, uuid, unit);
+    }
+    for (const obj of objects) await dcObjUpdate(obj, KEY, [IOD], [VALUE]);
     await move(dsPoolSvcExclude(xs, engines.svc, ranks, { force: true }), [3]);
     await engines.createTargets(3);
     await move(dsPoolSvcExtend(xs, engines.svc, { ranks: [3], targetsPerRank: TARGETS }));
-
-    const returning = dsPoolSvcReint(xs, engines.svc, ranks);
     await engines.engine(3).xs.onTarget(0, 'probe.damageReads', 1000);
+    return { uuid, returning: dsPoolSvcReint(xs, engines.svc, ranks) };
+  }
+
+  it('stay where they are if they are damaged on their way', async () => {
+    const { uuid, returning } = await strand(false);
     await expect(move(returning)).rejects.toThrow(`the run failed with ${new DaosError('MISMATCH').status}`);
     await engines.engine(3).xs.onTarget(0, 'probe.damageReads', 0);
     await engines.run(RebuildOp.RECLAIM, await move(returning));
+    await expectIntact(uuid);
+  });
 
+  it.each([0, 8])('are repaired from the returning ranks if they are stored corrupt, and %i reads time out', async (dropped) => {
+    const { uuid, returning } = await strand(true);
+    await engines.engine(3).xs.onTarget(0, 'probe.dropRepairReads', dropped);
+    await engines.run(RebuildOp.RECLAIM, await move(returning));
+    expect(await engines.engine(3).xs.onTarget(0, 'probe.damageReads', 0)).toBeLessThan(1000);
+    await expectIntact(uuid);
+  });
+
+  async function expectIntact(uuid: string): Promise<void> {
     const digests = new Set<string>();
     const present = new Set<bigint>();
     for (const rank of [0, 1, 2, 3]) {
@@ -88,5 +107,5 @@ describe.each(['S1', 'RP_2G1'])('the last copies of %s objects, which returning 
     }
     expect(present.size).toBe(24);
     expect([...digests]).toEqual([createHash('sha1').update(VALUE).digest('hex')]);
-  });
+  }
 });

@@ -1,4 +1,4 @@
-import { EPOCH_MAX, IodType, isDaosError, type Epoch, type EpochRange } from '@daos/common';
+import { EPOCH_MAX, IodType, Retry, isDaosError, type Epoch, type EpochRange } from '@daos/common';
 import { vosHistoryRows, vosShardExport, type VosContainer, type VosExported, type VosVersion } from '@daos/vos';
 import { vosKeyOrder, vosShardAnchor, vosVersionRewrite, type AkeyPlace } from '@daos/vos/internal';
 
@@ -15,6 +15,8 @@ export interface Holder {
   readonly shard: number;
   /** It has received every write. One that has left the pool, or is being filled, has not. */
   readonly isInService: boolean;
+  /** It is about to give up its copy, so the repair fails instead of going on without its reply. */
+  readonly isDeparting?: boolean;
   /** `vosShardExport` of one dkey there. */
   read(dkey: Uint8Array, epr: EpochRange, anchor: Uint8Array | undefined): Promise<VosExported>;
 }
@@ -172,7 +174,9 @@ class ValueRepair {
         if (this.host.erasure || versionsOverlap(version, this.wanted)) versions.push(version);
     } catch (error) {
       if (!isDaosError(error)) throw error;
-      this.isUnsure ||= holder.isInService && error.der !== 'NONEXIST';
+      if (error.der === 'NONEXIST') return [];
+      if (holder.isDeparting && !Retry.isDamaged(error)) throw error;
+      this.isUnsure ||= holder.isInService;
       return [];
     }
     return versions;

@@ -265,10 +265,17 @@ export class Pull {
       settled: isUnreplicated(there) ? 0n : settled,
       read: async (request) => {
         const part = await this.read(source, container, there, { ...request, verifies }, true);
-        // such a copy is compared with no source afterwards, and a second one would not replace it
-        if (!verifies || request.withoutData || !this.copied.get(shard)?.onlyAdds || [...damagedByDkey(part)].length === 0) return part;
-        reads.written(part);
-        throw new DaosError('MISMATCH', `object ${shard.oidHi}.${shard.oidLo} was damaged on its way from rank ${source.rank}`);
+        const copied = this.copied.get(shard);
+        if (!copied?.onlyAdds) return part;
+        copied.sources.add(source);
+        try {
+          // such a copy is compared with no source afterwards, and a second one would not replace it
+          if (!verifies || request.withoutData || [...damagedByDkey(part)].length === 0) return part;
+          throw new DaosError('MISMATCH', `object ${shard.oidHi}.${shard.oidLo} was damaged on its way from rank ${source.rank}`);
+        } catch (error) {
+          reads.written(part);
+          throw error;
+        }
       },
       ...(mayHaveEarlierState(context) && !isUnreplicated(there) && this.comparison(vos, shard, source, settled)),
       written: (part) => reads.written(part),

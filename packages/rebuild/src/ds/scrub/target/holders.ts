@@ -16,6 +16,8 @@ const SILENT_MS = 60_000;
 const SILENT_MAX = 1024;
 const { DOWN, DOWNOUT, UPIN } = ComponentStatus;
 
+type Role = Pick<Holder, 'isInService' | 'isDeparting'>;
+
 /** Finds and reads the other places that may have the bytes of a shard's values. */
 export class Holders {
   private readonly silentUntilMs = new LruMap<number, number>(SILENT_MAX);
@@ -27,30 +29,32 @@ export class Holders {
     private readonly signal: AbortSignal,
   ) {}
 
-  /** The group in service, then the places that are being filled, and those that excluded targets had. */
-  of(placement: Placement, container: Uuid, unit: UnitOid, faultLevel: number): Holder[] {
+  /** The group in service, then the `departing` places, those that are being filled, and those that excluded targets had. */
+  of(placement: Placement, container: Uuid, unit: UnitOid, faultLevel: number, departing: readonly ShardPlace[]): Holder[] {
     const { xs } = this;
     const { oid, shard, layoutVersion } = unit;
     const serving = readableGroup(placement, unit, { faultLevel });
     const group = Math.trunc(shard / objectIdClass(oid).groupSize);
     const filling = placement.placeGroup(oid, group, { faultLevel, layoutVersion, forClients: true });
     const former = this.formerPlacements(placement.map).flatMap((one) => readableGroup(one, unit, { faultLevel }));
-    const seen = new Set([`${xs.engine.rank} ${xs.target} ${shard}`]);
-    return [...serving, ...filling, ...former].flatMap((place) => {
-      const name = `${place.rank} ${place.target} ${place.shard}`;
+    const seen = new Set([nameOf({ rank: xs.engine.rank, target: xs.target, shard })]);
+    return [...serving, ...departing, ...filling, ...former].flatMap((place) => {
+      const name = nameOf(place);
       if (place.shard < 0 || seen.has(name)) return [];
       seen.add(name);
-      return this.holderAt(place, container, unit, serving.includes(place));
+      const isDeparting = departing.some((one) => nameOf(one) === name);
+      return this.holderAt(place, container, unit, { isInService: serving.includes(place), isDeparting });
     });
   }
 
-  private holderAt({ rank, target, shard, targetId }: ShardPlace, container: Uuid, unit: UnitOid, isInService: boolean): Holder {
+  private holderAt({ rank, target, shard, targetId }: ShardPlace, container: Uuid, unit: UnitOid, role: Role): Holder {
+    const mayBeSkipped = !role.isInService && !role.isDeparting;
     const { xs, pool, signal, silentUntilMs } = this;
     return {
       shard,
-      isInService,
+      ...role,
       async read(dkey, epr, anchor) {
-        if (!isInService && performance.now() < (silentUntilMs.get(targetId) ?? 0)) throw new DaosError('UNREACH', `rank ${rank} is away`);
+        if (mayBeSkipped && performance.now() < (silentUntilMs.get(targetId) ?? 0)) throw new DaosError('UNREACH', `rank ${rank} is away`);
         const input = { pool, container, ...unit, shard, dkey, ...epr, withoutData: false, bytesMax: PART_BYTES, anchor };
         try {
           const { output, data } = await xs.cart.call({ rank, tag: targetTag(target) }, OBJ_HISTORY_READ, input, {
@@ -78,4 +82,8 @@ export class Holders {
     this.former = { version: map.version, placements };
     return placements;
   }
+}
+
+function nameOf({ rank, target, shard }: Pick<ShardPlace, 'rank' | 'target' | 'shard'>): string {
+  return `${rank} ${target} ${shard}`;
 }

@@ -4,6 +4,7 @@ import { SCRUB_HOOKS, dsContAggregationGap, dsContViews } from '@daos/container/
 import { dsDtx } from '@daos/dtx/ds';
 import { ReqType, type TargetXstream } from '@daos/engine';
 import { erasureOf, summarizeShard, type PoolRules, type ShardSummary, type SummaryHost, type SummaryRange } from '@daos/object/internal';
+import type { ShardPlace } from '@daos/placement';
 import type { DsPoolChild } from '@daos/pool/ds';
 import type { ScrubValue, VosVersion } from '@daos/vos';
 import type { AkeyPlace, ScrubStatistics } from '@daos/vos/internal';
@@ -24,6 +25,8 @@ export interface SummaryRequest {
   readonly isUrgent: boolean;
   /** A rebuild has just filled the shard. */
   readonly isCopied?: boolean;
+  /** Sources of that copy that will be deleted: a repair that cannot ask them, or store what they have, fails. */
+  readonly departing?: readonly ShardPlace[];
   readonly range: SummaryRange;
 }
 
@@ -77,6 +80,7 @@ export class LocalShards {
     unit,
     cellRecords,
     isCopied = false,
+    departing = [],
   }: SummaryRequest): Omit<SummaryHost, 'verified' | 'aggregationLimit'> {
     const { xs, child, rules, corruptions } = this.host;
     const pool = child.uuid;
@@ -90,14 +94,17 @@ export class LocalShards {
       views: () => dsContViews(xs, { pool, container }),
       holders: async () => {
         const { placement, faultLevel } = await rules.of(container);
-        return this.holders.of(placement, container, unit, faultLevel);
+        return this.holders.of(placement, container, unit, faultLevel, departing);
       },
       found: async (place, version) => {
         corruptions.found(container, place, version, isCopied);
         return xs.tls(SCRUB_HOOKS).findSoundBytes?.(pool, container, scrubValueOf(place, version));
       },
       repaired: (place, version) => corruptions.repaired(container, place, version, isCopied),
-      unrepaired: (place, version, error) => corruptions.unrepaired(container, place, version, error),
+      unrepaired: (place, version, error) => {
+        corruptions.unrepaired(container, place, version, error);
+        if (departing.length > 0) throw error;
+      },
     };
   }
 

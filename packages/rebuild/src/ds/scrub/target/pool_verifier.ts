@@ -47,7 +47,7 @@ export interface Verification extends VerifiedRange {
   readonly isUrgent: boolean;
   readonly signal: AbortSignal;
   /** A rebuild has filled `unit` on this target. Unless it is compared, only its checksums are verified. A wrong one is no damage if it is copied again. */
-  readonly successor?: { readonly isCompared: boolean; readonly mayBeCopiedAgain: boolean };
+  readonly successor?: { readonly isCompared: boolean; readonly mayBeCopiedAgain: boolean; readonly departing: readonly ShardPlace[] };
   /** The leader learns the result in another way. */
   readonly isUnreported?: boolean;
   /** Whether to go on without a member that fails. Otherwise a transient error is waited out. */
@@ -126,7 +126,8 @@ export class PoolVerifier {
         };
       });
     if (!successor) return members;
-    const summarize = (range: SummaryRange) => decided(() => local.summarize({ ...request, unit, isCopied: true, range }), job.signal);
+    const copied = { ...request, unit, isCopied: true, departing: successor.departing };
+    const summarize = (range: SummaryRange) => decided(() => local.summarize({ ...copied, range }), job.signal);
     return [{ rank: xs.engine.rank, shard: unit.shard, isSuccessor: true, summarize }, ...members];
   }
 
