@@ -19,6 +19,8 @@ export interface ProbeShard {
   readonly epochs: readonly Epoch[];
 }
 
+export type RepairFault = 'time out' | 'are damaged';
+
 const DAMAGED_BYTES_MIN = 50_000;
 const LIMIT = 10_000;
 /** Where arrays are looked at: near their beginning and end. */
@@ -71,8 +73,8 @@ export const probeModule: EngineModule = {
     let release = (): void => undefined;
     const call = xs.cart.call.bind(xs.cart);
     let readsToDamage = 0;
-    const damaged = <T extends { data: Uint8Array }>(reply: T): T => {
-      if (reply.data.length > DAMAGED_BYTES_MIN && readsToDamage-- > 0) reply.data[reply.data.length - DAMAGED_BYTES_MIN]! ^= 1;
+    const damaged = <T extends { data: Uint8Array }>(reply: T, fromEnd = DAMAGED_BYTES_MIN): T => {
+      if (reply.data.length > DAMAGED_BYTES_MIN && readsToDamage-- > 0) reply.data[reply.data.length - fromEnd]! ^= 1;
       return reply;
     };
     // as faulty memory does; returns how many of the replies that were asked for before are left
@@ -81,10 +83,12 @@ export const probeModule: EngineModule = {
       readsToDamage = count;
       return left;
     });
-    let repairReadsToDrop = 0;
-    xs.operation('probe.dropRepairReads', (count: number) => void (repairReadsToDrop = count));
+    let repairFaults: RepairFault[] = [];
+    xs.operation('probe.failRepairReads', (faults: RepairFault[]) => void (repairFaults = [...faults]));
     xs.cart.call = (to, rpc, ...rest) => {
-      if (rpc.name === OBJ_HISTORY_READ.name && repairReadsToDrop-- > 0) return Promise.reject(new DaosError('TIMEDOUT'));
+      const fault = rpc.name === OBJ_HISTORY_READ.name && repairFaults.shift();
+      if (fault === 'time out') return Promise.reject(new DaosError('TIMEDOUT'));
+      if (fault) return call(to, rpc, ...rest).then((reply) => damaged(reply, DAMAGED_BYTES_MIN - repairFaults.length));
       if (readsToDamage > 0 && rpc.name === REBUILD_READ.name) return call(to, rpc, ...rest).then(damaged);
       if (rpc.name !== OBJ_SUMMARIZE.name) return call(to, rpc, ...rest);
       summaries++;

@@ -12,6 +12,11 @@ import { Engines, TARGETS } from './engines.js';
 const KEY = Buffer.from('key');
 const VALUE = Buffer.alloc(100_000, 'value');
 const IOD = { akey: KEY, type: IodType.SINGLE, size: VALUE.length, recxs: [] };
+const REPAIR_FAULTS = [
+  [0, 'time out'],
+  [8, 'time out'],
+  [8, 'are damaged'],
+] as const;
 
 function objectsOf(cont: Awaited<ReturnType<typeof dcContOpen>>, className: string, count: number) {
   const { redundancy, groupCount } = objectClassByName(className)!;
@@ -88,9 +93,9 @@ describe.each(['S1', 'RP_2G1'])('the last copies of %s objects, which returning 
     await expectIntact(uuid);
   });
 
-  it.each([0, 8])('are repaired from the returning ranks if they are stored corrupt, and %i reads time out', async (dropped) => {
+  it.each(REPAIR_FAULTS)('are repaired from the returning ranks if they are stored corrupt, and %i reads %s', async (count, fault) => {
     const { uuid, returning } = await strand(true);
-    await engines.engine(3).xs.onTarget(0, 'probe.dropRepairReads', dropped);
+    await engines.engine(3).xs.onTarget(0, 'probe.failRepairReads', Array(count).fill(fault));
     await engines.run(RebuildOp.RECLAIM, await move(returning));
     expect(await engines.engine(3).xs.onTarget(0, 'probe.damageReads', 0)).toBeLessThan(1000);
     await expectIntact(uuid);
@@ -107,5 +112,34 @@ describe.each(['S1', 'RP_2G1'])('the last copies of %s objects, which returning 
     }
     expect(present.size).toBe(24);
     expect([...digests]).toEqual([createHash('sha1').update(VALUE).digest('hex')]);
+  }
+});
+
+it('an only copy that is stored corrupt on a returning rank is repaired before its stand-in gives it up', async () => {
+  const engines = new Engines();
+  await engines.start(2);
+  try {
+    const pool = await engines.connect();
+    const { xs } = engines.engine(0);
+    await engines.run(RebuildOp.REBUILD, (await dsPoolSvcExclude(xs, engines.svc, [{ rank: 1 }], { force: true })).mapVersion);
+    await engines.finish();
+    await pool.query({ bits: 0, timeoutMs: 60_000 });
+    const uuid = await dcContCreate(pool, { props: [{ number: ContProp.REDUN_LVL, value: 1n }] });
+    const objects = objectsOf(await dcContOpen(pool, uuid, { flags: ContOpenFlag.RW }), 'S1', 12);
+    for (const obj of objects) await dcObjUpdate(obj, KEY, [{ ...IOD, size: 10_000 }], [VALUE.subarray(0, 10_000)]);
+    for (const unit of await engines.objects(0, 0, uuid)) await engines.damage(0, 0, uuid, unit);
+    for (const obj of objects) await dcObjUpdate(obj, KEY, [IOD], [VALUE]);
+
+    const returning = engines.engine(1).xs;
+    await returning.onTarget(0, 'probe.damageReads', 1000);
+    await returning.onTarget(0, 'probe.failRepairReads', Array(8).fill('time out'));
+    await engines.run(RebuildOp.REBUILD, (await dsPoolSvcReint(xs, engines.svc, [{ rank: 1 }])).mapVersion);
+    await engines.run(RebuildOp.RECLAIM, await engines.finish());
+    expect(await returning.onTarget(0, 'probe.damageReads', 0)).toBeLessThan(1000);
+    await pool.query({ bits: 0, timeoutMs: 60_000 });
+    const found = await Promise.all(objects.map((obj) => dcObjFetch(obj, KEY, [IOD])));
+    expect(found.map(([value]) => VALUE.equals(value!.data))).toEqual(Array(12).fill(true));
+  } finally {
+    await engines.stop();
   }
 });

@@ -1,4 +1,6 @@
-import { EPOCH_MAX, IodType, Retry, isDaosError, type Epoch, type EpochRange } from '@daos/common';
+import { isDeepStrictEqual } from 'node:util';
+
+import { DaosError, EPOCH_MAX, IodType, Retry, isDaosError, type Epoch, type EpochRange } from '@daos/common';
 import { vosHistoryRows, vosShardExport, type VosContainer, type VosExported, type VosVersion } from '@daos/vos';
 import { vosKeyOrder, vosShardAnchor, vosVersionRewrite, type AkeyPlace } from '@daos/vos/internal';
 
@@ -168,10 +170,18 @@ class ValueRepair {
   }
 
   private async heldBy(holder: Holder, epr: EpochRange): Promise<VosVersion[]> {
-    const versions: VosVersion[] = [];
-    try {
+    const read = async (): Promise<VosVersion[]> => {
+      const versions: VosVersion[] = [];
       for await (const version of versionsOf((...args) => holder.read(...args), this.place, epr))
         if (this.host.erasure || versionsOverlap(version, this.wanted)) versions.push(version);
+      return versions;
+    };
+    try {
+      const versions = await read();
+      const isSuspect = holder.isDeparting && versions.some((version) => version.size > 0 && !isSound(version));
+      if (isSuspect && !isDeepStrictEqual(versions, await read()))
+        throw new DaosError('AGAIN', 'a corrupt value differs between two reads');
+      return versions;
     } catch (error) {
       if (!isDaosError(error)) throw error;
       if (error.der === 'NONEXIST') return [];
@@ -179,7 +189,6 @@ class ValueRepair {
       this.isUnsure ||= holder.isInService;
       return [];
     }
-    return versions;
   }
 
   /** 1 for each record of the value that a read at an epoch returns. */

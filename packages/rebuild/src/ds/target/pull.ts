@@ -53,7 +53,7 @@ const { UP, UPIN } = ComponentStatus;
 const log = getLogger('rebuild');
 
 /** Where a shard comes from, for `vosShardCopy`. */
-type CopyOrigin = Pick<VosShardCopy, 'settled' | 'read' | 'digests' | 'outdated' | 'written'>;
+type CopyOrigin = Pick<VosShardCopy, 'settled' | 'read' | 'digests' | 'outdated' | 'written'> & { readonly source?: ShardPlace };
 
 /** Fills the shards that this target is to have: reads its work lists, and copies each from where it can be read. */
 export class Pull {
@@ -198,6 +198,7 @@ export class Pull {
     const there = { oid: { hi: shard.oidHi, lo: shard.oidLo }, shard: source.shard, layoutVersion: shard.layoutVersion };
     await this.lost.inTurn(() =>
       this.copy(vos, shard, {
+        source,
         settled: isUnreplicated(there) ? 0n : this.context.settings.epoch,
         read: async (request) => salvage.repair(await this.readOwned(source, shard.container, there, request, salvage)),
       }),
@@ -261,16 +262,15 @@ export class Pull {
     const { container, layoutVersion } = shard;
     const there = { oid: { hi: shard.oidHi, lo: shard.oidLo }, shard: source.shard, layoutVersion };
     return this.copy(vos, shard, {
+      source,
       // an only replica that stayed here through a failure is older than what the other one has, and no part of it
       settled: isUnreplicated(there) ? 0n : settled,
       read: async (request) => {
         const part = await this.read(source, container, there, { ...request, verifies }, true);
-        const copied = this.copied.get(shard);
-        if (!copied?.onlyAdds) return part;
-        copied.sources.add(source);
+        if (!verifies || request.withoutData || !this.copied.get(shard)?.onlyAdds) return part;
         try {
           // such a copy is compared with no source afterwards, and a second one would not replace it
-          if (!verifies || request.withoutData || [...damagedByDkey(part)].length === 0) return part;
+          if ([...damagedByDkey(part)].length === 0) return part;
           throw new DaosError('MISMATCH', `object ${shard.oidHi}.${shard.oidLo} was damaged on its way from rank ${source.rank}`);
         } catch (error) {
           reads.written(part);
@@ -335,7 +335,7 @@ export class Pull {
     return reads.read(source, container, there, request, isLent);
   }
 
-  private async copy(vos: VosContainer, shard: MissingShardMessage, from: CopyOrigin): Promise<void> {
+  private async copy(vos: VosContainer, shard: MissingShardMessage, { source, ...from }: CopyOrigin): Promise<void> {
     const { context } = this;
     const { counts, settings } = context;
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
@@ -349,9 +349,11 @@ export class Pull {
     const { digests: _digests, outdated: _outdated, ...uncompared } = from;
     const { records, bytes } = await vosShardCopy(vos, {
       ...(onlyAdds || copied.replacesAll ? { ...uncompared, settled: onlyAdds ? 0n : settings.epoch } : from),
-      read: (request) => {
+      read: async (request) => {
         if (!request.anchor && !request.withoutData) copied.add(request.dkeys);
-        return from.read(request);
+        const part = await from.read(request);
+        if (onlyAdds && source) copied.sources.add(source);
+        return part;
       },
       oid: unit,
       flavours: flavoursOf(oid),
