@@ -2,12 +2,15 @@ import { existsSync, mkdirSync, mkdtempSync, readFileSync, renameSync, rmSync } 
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import { DaosError } from '@daos/common';
 import { poolQuery } from '@daos/control';
 import { until } from '@daos/gurt/testing';
 
 import { TempSystem } from '../../src/index.js';
 import { KIB, REDUNDANT, arraysIn } from './arrays.js';
 import { Users } from './fixture.js';
+
+const DATA_LOSS = new DaosError('DATA_LOSS').status;
 
 let work: string;
 let temp: TempSystem;
@@ -47,7 +50,7 @@ it("a device with the only copy of writes from a rank's absence is not replaced,
   await users.dmg('system start --ranks 1');
   await until(async () => {
     const { disabledRanks, rebuild } = await poolQuery(users.admin, 'tank', ['rebuild', 'disabled_engines']);
-    return [...disabledRanks!].join() === '2' && rebuild!.derivedState === 'done';
+    return [...disabledRanks!].join() === '2' && rebuild!.derivedState === 'failed' && rebuild!.status === DATA_LOSS;
   }, 1000);
   const failuresWithout = await Promise.all(stored.map(async (arrays) => [...new Set(await arrays.failures())]));
   expect(await users.dmg('pool query tank')).toContain('only copy');
