@@ -178,7 +178,9 @@ describe('a system with mgmt_svc_voters', () => {
       await kill(2);
       expect(await dryRun()).toMatchObject({ hasQuorum: false, lostRanks: [0, 1, 2], needsForce: false });
       const interrupted = systemRecover(admin).catch(() => undefined);
-      await until(async () => /CheckerStarted/.test((await temp.dmg(['system', 'query'])).stdout), 50);
+      // The state may pass before a new dmg process has started.
+      const isChecking = async () => (await systemQuery(admin)).members.some(({ state }) => state === 'checkerstarted');
+      await until(() => isChecking().catch(() => false), 20);
       await kill(3);
       await interrupted;
       restart(3);
