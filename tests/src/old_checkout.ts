@@ -32,7 +32,7 @@ export async function oldCheckout(commit: string, { isBundled }: { isBundled: bo
   try {
     const child = spawn('sh', ['-ec', recipe, WORKSPACE], { cwd: partial, stdio: 'inherit', env: outsideNx() });
     const [status] = (await once(child, 'close')) as [number | null];
-    if (status !== 0) throw new Error(`commit ${commit} could not be built: is this a clone with its history?`);
+    if (status !== 0) throw new Error(`commit ${commit} could not be built: see the output above; the clone needs its history`);
     await rename(partial, directory);
   } catch (error) {
     // Another run may have finished the same build first.

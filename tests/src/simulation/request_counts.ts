@@ -97,10 +97,11 @@ async function countMount(thread: SimThread, container: Container, count: Count)
     await vfs.flush(file);
     return 0;
   };
-  await vfs.create(ROOT_ID, Buffer.from('first'), { mode: 0o100644, umask: 0, uid: 0, gid: 0 });
+  const create = async (): Promise<unknown> => vfs.create(ROOT_ID, Buffer.from(`${++names}`), { mode: 0o100644, umask: 0, uid: 0, gid: 0 });
+  await create();
   await count('mount read', () => withFile(vfs, 'mounted', false, (file) => vfs.read(file, Buffer.alloc(4096), 0n)));
   await count('mount write', () => withFile(vfs, 'mounted', true, write));
-  await count('mount remove', () => vfs.remove(ROOT_ID, Buffer.from('mounted'), false));
+  await count('mount remove', () => vfs.remove(ROOT_ID, Buffer.from('mounted'), false), create);
   await vfs.close();
 }
 
