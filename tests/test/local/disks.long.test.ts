@@ -217,6 +217,22 @@ describe('daos_local on disks', () => {
   );
 
   it(
+    'refuses to change another disk while it tries again to start a damaged one',
+    async () => {
+      await start('abc', '--size=200MB');
+      await service.stop();
+      writeFileSync(join(cwd, 'a/engine/scm/superblock'), 'damaged');
+      await start('abc');
+      const from = output().length;
+      await until(() => output().includes(`starting the server of ${join(cwd, 'a')} again`, from), 50);
+      await fails('disk replace b e', /a is not in service/);
+      await fails('disk add e', /a is not in service/);
+      expect(readdirSync(join(cwd, 'e'))).toEqual([]);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'grows from two to four, and then starts with a damaged one',
     async () => {
       await start('ab', '--size=200MB');

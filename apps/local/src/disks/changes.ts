@@ -262,10 +262,19 @@ export class DiskChanges {
     return new Set(set.slots.filter((slot) => set.problems.has(slot) || faulty.has(set.member(slot).rank ?? -1)));
   }
 
+  /** A disk whose engine does not start is tried again and again, and has no known problem during an attempt. */
+  private async slotsOutOfService(): Promise<Set<number>> {
+    const { set, servers } = this;
+    const { slots } = set;
+    using ranks = await servers.connect();
+    const [failed, members] = await Promise.all([this.failedSlots(), ranks.membersOf(slots)]);
+    return new Set(slots.filter((slot, index) => failed.has(slot) || !servers.hasJoined(slot, members[index])));
+  }
+
   /** One disk changes at a time, and those that have failed come first. */
   private async checkOthers(slot: number | undefined): Promise<void> {
     const { set } = this;
-    const failed = slot !== undefined && set.problems.has(slot) ? new Set([slot]) : await this.failedSlots();
+    const failed = slot !== undefined && set.problems.has(slot) ? new Set([slot]) : await this.slotsOutOfService();
     const isUrgent = slot !== undefined && failed.has(slot);
     const others = set.slots.filter((each) => each !== slot && successorOf(set.membership, each) === undefined);
     const other = others.find(

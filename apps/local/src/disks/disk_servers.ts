@@ -1,6 +1,7 @@
 import { isDeepStrictEqual } from 'node:util';
 
 import { engineFailures } from '@daos/control';
+import type { SystemMember } from '@daos/proto/mgmt/system';
 
 import type { ClientHost } from '../clients/client_host.js';
 import type { ServerPlan } from '../folder.js';
@@ -114,11 +115,13 @@ export class DiskServers {
       if (problem !== undefined) await this.drop(slot, problem);
     }
     const members = await ranks.peek(slots);
-    return slots.filter((slot, index) => {
-      const [run, { state = '', lastUpdate = '' } = {}] = [this.runs.get(slot), members[index]];
-      // The database still has the states from before the start.
-      return run && !(state === 'joined' && Date.parse(lastUpdate) >= run.startedMs);
-    });
+    return slots.filter((slot, index) => this.runs.has(slot) && !this.hasJoined(slot, members[index]));
+  }
+
+  /** Since its server was started: the database still has the state from before. */
+  hasJoined(slot: number, member: SystemMember | undefined): boolean {
+    const run = this.runs.get(slot);
+    return run !== undefined && member?.state === 'joined' && Date.parse(member.lastUpdate) >= run.startedMs;
   }
 
   /** Waits until it has joined or is detached. */

@@ -47,8 +47,14 @@ export class Ranks implements Disposable {
     return slots.map((slot) => memberIn(found?.members ?? [], slot));
   }
 
+  /** Unlike `peek`, it waits for the management service. */
+  async membersOf(slots: readonly number[]): Promise<(SystemMember | undefined)[]> {
+    const { members } = await systemQuery(this.client, {}, STEP);
+    return slots.map((slot) => memberIn(members, slot));
+  }
+
   async rankOf(slot: number): Promise<number | undefined> {
-    return memberIn((await systemQuery(this.client, {}, STEP)).members, slot)?.rank;
+    return (await this.membersOf([slot]))[0]?.rank;
   }
 
   async until(what: () => string, isReached: () => Promise<boolean>): Promise<void> {
