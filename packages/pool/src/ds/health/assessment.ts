@@ -113,7 +113,9 @@ function silentRanks({ deadRanks, map, name }: HealthFacts): PoolProblem[] {
 }
 
 /** Faulty devices whose targets the pool could not exclude. */
-function neededDevices(facts: HealthFacts): PoolProblem[] {
+export function neededDevices(
+  facts: Pick<HealthFacts, 'map' | 'returns' | 'name' | 'rebuild' | 'faults' | 'faultyDevices'>,
+): PoolProblem[] {
   const { map, returns, name, rebuild } = facts;
   const away = returns.filter(({ state }) => state === 'away').map(({ rank }) => rank);
   // The returning ranks may need the very data of the faulty device.
@@ -140,7 +142,10 @@ function excludedDevices(facts: HealthFacts): PoolProblem[] {
   }));
 }
 
-function faultyDevices({ faultyDevices: devices = [], map }: HealthFacts, areInService: boolean): FaultyDevice[] {
+function faultyDevices(
+  { faultyDevices: devices = [], map }: Pick<HealthFacts, 'faultyDevices' | 'map'>,
+  areInService: boolean,
+): FaultyDevice[] {
   return devices
     .filter(({ rank, targets }) => targets.some((index) => isInService(map.targetOf(rank, index))) === areInService)
     .slice(0, FAULTS_MAX);

@@ -4,10 +4,12 @@ import { FeatureLevel, successionRevert } from '@daos/common/internal';
 import type { RdbTx } from '@daos/rdb';
 
 import { ReplaceAction } from '../../membership_rpc.js';
+import { POOL_REBUILD_NONE } from '../../types.js';
+import { neededDevices } from '../health/assessment.js';
 import { runningRanks, successionRefusal } from '../level/engines.js';
 import { formatRefusal } from '../level/formats.js';
 import { mirrorsServices, planReplicas, replicaCountOf } from '../replicas/replica_plan.js';
-import { poolPropNumber } from '../service/pool_props.js';
+import { poolLabel, poolPropNumber } from '../service/pool_props.js';
 import type { PoolService } from '../service/pool_service.js';
 import type { OpId } from '../service/svc_ops.js';
 import { absencesLoad } from './absences.js';
@@ -21,7 +23,7 @@ import { planSuccession, type SuccessionFacts, type SuccessionPlan, type Success
 export interface SuccessionStatus {
   /**
    * - `absent`: the pool has none of the ranks.
-   * - `ready`, `waiting`, `refused`: it has not begun, or was reverted.
+   * - `ready`, `waiting`, `refused`: it has not begun, or was reverted. `refused` also if it cannot go on without an administrator.
    * - `filling`: the successor is being filled and verified.
    * - `placed`: it is in service, and the pool service is leaving the rank.
    * - `done`: the pool does not need the rank.
@@ -49,6 +51,10 @@ export async function poolReplace(service: PoolService, action: number, request:
   const plan = await service.read(planIn);
   const status = statusOf(service, plan);
   const acts = action === ReplaceAction.ADVANCE;
+  if (plan.state === 'filling') {
+    const detail = await impasse(service);
+    return detail === undefined ? status : { ...status, state: 'refused', detail };
+  }
   if (plan.state === 'placed' && acts) return release(service, request, status);
   if (plan.state === 'waiting' && acts && request.force) return excludeDead(service, request, status);
   if (plan.state !== 'ready' || action === ReplaceAction.REVERT) return status;
@@ -103,6 +109,18 @@ async function excludeDead(service: PoolService, { ranks }: SuccessionRequest, s
     if (!isDaosError(error, 'RF', 'INVAL')) throw error;
     return { ...status, state: 'refused' };
   }
+}
+
+/** A rebuild waits for a faulty device whose data may have no other copy, until an administrator decides about that. */
+async function impasse(service: PoolService): Promise<string | undefined> {
+  const { faults = [], watch } = service.duties?.failures ?? {};
+  if (!watch || !faults.some(({ kind }) => kind === 'rebuild_stalled')) return undefined;
+  const members = service.map.ranks().filter((rank) => service.host.isMember(rank));
+  const faultyDevices = await watch.faultyDevices(members, { skipsSilent: true });
+  const name = (await service.read(poolLabel)) ?? service.uuid;
+  const rebuild = service.rebuild?.status ?? POOL_REBUILD_NONE;
+  const [problem] = neededDevices({ map: service.map, name, rebuild, faults, faultyDevices, returns: [] });
+  return problem && `pool ${name}: ${problem.text}`;
 }
 
 async function unfitness(service: PoolService, rank: number, successor: number): Promise<string | undefined> {
