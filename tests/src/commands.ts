@@ -62,7 +62,7 @@ export function asUser(uid: number): string[] {
 export function outsideNx(): NodeJS.ProcessEnv {
   const isOfTestRun = (name: string): boolean => /^(NX_|NODE_OPTIONS$|FORCE_COLOR$|npm_config_local_prefix$)/.test(name);
   const env = Object.fromEntries(Object.entries(process.env).filter(([name]) => !isOfTestRun(name)));
-  return { ...env, NODE_EXTRA_CA_CERTS: env['DAOS_TEST_CA_CERTS'] };
+  return { ...env, NODE_EXTRA_CA_CERTS: env['DAOS_TEST_CA_CERTS'] ?? env['NODE_EXTRA_CA_CERTS'] };
 }
 
 /** True when a text looks like a stack trace, which no user of ours should ever see. */

@@ -19,7 +19,7 @@ export async function oldCheckout(commit: string, { isBundled }: { isBundled: bo
   const hasMessages = spawnSync('git', ['-C', WORKSPACE, 'cat-file', '-e', `${commit}:packages/proto/src/gen`]).status === 0;
   // Its own build would spend minutes on checking types.
   const recipe = `git -C "$0" archive ${commit} | tar -x
-    npm ci --ignore-scripts --prefer-offline --silent
+    npm ci --ignore-scripts --prefer-offline --loglevel=error
     node packages/native/scripts/build.mjs${hasMessages ? '' : '; node packages/proto/scripts/generate.mjs'}
     for project in packages/* apps/server apps/engine apps/agent; do (cd "$project"; node "$0/scripts/build_package.mjs"); done
     ${isBundled ? 'for app in server engine agent; do (cd "apps/$app"; node ../../scripts/build_package.mjs --bundle); done' : ''}`;
