@@ -100,12 +100,15 @@ export const FAULTS: Record<string, (world: ChaosWorld, victim: Victim) => Promi
   },
 };
 
-/** Waits for full health, and reintegrates the ranks for which `dmg pool query` asks. */
+/** Waits for full health, and reintegrates ranks and clears error counts when `dmg pool query` asks for that. */
 export async function restoreHealth(world: ChaosWorld): Promise<void> {
   await untilMembers(world, async (members) => {
     const { health, disabledTargets } = await poolQuery(world.admin, 'tank', ['rebuild', 'disabled_engines'], { health: true });
-    const [, ranks] = /^dmg pool reintegrate (--ranks=\S+)/.exec(health?.problems[0]?.command ?? '') ?? [];
+    const command = health?.problems[0]?.command ?? '';
+    const [, ranks] = /^dmg pool reintegrate (--ranks=\S+)/.exec(command) ?? [];
     if (ranks) await world.runbook.follow('A rank stays excluded', { '--ranks=1': ranks });
+    if (command === 'dmg pool scrub --clear-errors tank')
+      expect(await world.temp.dmg(command.split(' ').slice(1))).toMatchObject({ code: 0 });
     return health?.problems.length === 0 && disabledTargets === 0 && members.every(({ state }) => state === 'joined');
   });
 }
