@@ -188,6 +188,19 @@ describe('bit rot', () => {
     expect(await unreadable(kv, 'parity')).toEqual([]);
   });
 
+  it.each([
+    ['correctable', 0x40],
+    ['uncorrectable', 0x60],
+  ])('that is %s makes a verification wait for the repair of the index, and not blame the object', async (name, mask) => {
+    await dmg('pool set-prop tank scrub:off');
+    const { kv, engine } = await filled('safe', 'RP_2G1', name);
+    const before = logged('pool_corruption_repaired');
+    flip(join(shardOf(engine), 'index.mdb'), `${name}-130`, mask);
+    expect(await (await pool.contOpen('safe')).objOpen(kv.oid).inspect()).toMatchObject({ state: 'sound' });
+    await until(() => logged('pool_corruption_repaired') > before, 600);
+    await dmg('pool set-prop tank scrub:timed');
+  });
+
   it('beyond correction has a replicated shard rebuilt when it is found at a start, and keeps unreplicated objects', async () => {
     // Otherwise the start would create it, while the corrupt target is being excluded.
     await pool.contCreate({ label: 'home' });

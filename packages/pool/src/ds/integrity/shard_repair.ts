@@ -27,7 +27,7 @@ const log = getLogger('pool');
  */
 export function startShardRepair(xs: TargetXstream, children: PoolChildren): { stop(): void } {
   const stopping = new AbortController();
-  const running = new Set<Uuid>();
+  const running = children.repairing;
   const run = (pool: Uuid, work: Promise<void>): void => {
     running.add(pool);
     work

@@ -5,7 +5,7 @@ import { dsDtx } from '@daos/dtx/ds';
 import { ReqType, type TargetXstream } from '@daos/engine';
 import { erasureOf, summarizeShard, type PoolRules, type ShardSummary, type SummaryHost, type SummaryRange } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
-import type { DsPoolChild } from '@daos/pool/ds';
+import { POOL_CHILDREN, type DsPoolChild } from '@daos/pool/ds';
 import type { ScrubValue, VosVersion } from '@daos/vos';
 import type { AkeyPlace, ScrubStatistics } from '@daos/vos/internal';
 
@@ -68,6 +68,10 @@ export class LocalShards {
       // The container may be open nowhere, so that nothing else would decide it.
       if (isDaosError(error, 'INPROGRESS')) dsDtx(xs).opened(place);
       this.checkOpen();
+      // A corrupt index says nothing about the object, unless its repair fails.
+      const children = xs.tls(POOL_CHILDREN);
+      if (isDaosError(error, 'CSUM') && children.repairing.has(child.uuid) && children.isCorrupt(child.uuid))
+        throw new DaosError('AGAIN', `the index of pool ${child.uuid} on target ${xs.target} is being repaired`, { cause: error });
       if (isDaosError(error, 'NONEXIST') && !child.vos.containerList().includes(container)) return NOTHING;
       throw error;
     } finally {
