@@ -232,7 +232,9 @@ function fakeContainer(stored: FakeContainer): Container {
     objects: async function* () {
       yield { hi: 281479271677952n, lo: 0n };
     },
+    names: async function* () {},
     close: async () => undefined,
+    [Symbol.asyncDispose]: async () => undefined,
   };
   return parts as Container;
 }

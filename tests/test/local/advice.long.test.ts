@@ -59,7 +59,7 @@ interface Stored {
   readonly disks: readonly string[];
 }
 
-/** A system with two pools, and an owner who does only what `status` prints. */
+/** A system with two pools, and an owner who does only what `status` and its commands print. */
 class Host {
   readonly root = mkdtempSync(join(tmpdir(), 'daos-advice-'));
   readonly service = new LocalService(join(this.root, 'system'));
@@ -136,6 +136,11 @@ class Host {
     }
   }
 
+  /** Finds at once what a scheduled scrub would find during a later case. Its result shows in `status`. */
+  async scrub(): Promise<void> {
+    await this.programs.run('dmg pool scrub --wait tank').catch((error: unknown) => this.log.push(String(error)));
+  }
+
   async remove(): Promise<void> {
     await this.service.kill();
     releaseBelow(this.root);
@@ -153,7 +158,12 @@ class Host {
     else if (comment.includes('mounting')) throw new Error('the other disks are gone for good');
     // A start may wait for the next command.
     if (words[1] === 'start' && words[0] === 'daos_local') await Promise.race([this.service.start(words.slice(4)), sleep(START_MS)]);
-    else await this.programs.run(words[0] === 'dmg' ? words.toSpliced(1, 2) : words);
+    else
+      await this.programs.run(words[0] === 'dmg' ? words.toSpliced(1, 2) : words).catch((error: unknown) => {
+        const [, next] = /; run: (daos container check .*)/.exec(String(error)) ?? [];
+        if (next === undefined) throw error;
+        return this.programs.run(next);
+      });
   }
 
   private mountNew(disk: string): void {
@@ -205,6 +215,8 @@ describe.each([
       const lost = struck.filter((_disk, i) => states[i] !== 'with damaged services');
       const surviving = stored.filter(({ disks }) => disks.some((disk) => !lost.includes(disk)));
       expect([surviving.length > 0, await host.compare(`case${index}`, surviving), host.disks.length]).toEqual([true, [], count]);
+      await host.scrub();
+      await host.followAdvice();
       for (const path of struck.flatMap((disk) => [`${disk}.old`, `${disk}.away`]).filter(existsSync)) rmSync(path, { recursive: true });
       isHealthy = true;
     },

@@ -29,13 +29,14 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   const repairs = context.options.repair === true;
   if (context.options.force === true && !repairs) throw new Error('--force requires --repair');
   const counts: Counts = { checked: 0, skipped: 0, inconsistent: 0, ...(repairs && { repaired: 0 }) };
+  let needsForce = false;
   const started = new Date();
   context.io.print(`check container ${target.name} started at: ${started.toISOString()}\n`);
   const check = async (inner: VerbContext, pool: Pool, container: Container, tx?: Tx): Promise<void> => {
     const { io, signal } = inner;
     const left: DamagedObject[] = [];
     await forEachLimit(container.objects({ signal, ...(tx ? { tx } : { includesPunched: true }) }), OBJECTS_IN_FLIGHT, async (oid) => {
-      const state = await checkObject(inner, container, tx, oid, counts);
+      const state = await checkObject(inner, container, tx, oid, counts, () => (needsForce = true));
       if (state !== 'sound' && left.length < NAMED_MAX)
         left.push({ container: container.uuid, label: undefined, oid, state, snapshot: tx?.epoch });
     });
@@ -63,9 +64,8 @@ export async function run(context: VerbContext): Promise<VerbResult> {
       `run_time: ${seconds} seconds\nscan_speed: ${Math.round(checked / seconds)} objs/sec\n`,
   );
   if (inconsistent === repaired) return { json: counts };
-  const remedy = repairs
-    ? 'overwrite or remove them, or restore a backup, and destroy the snapshots that have them'
-    : `run: daos container check --repair ${target.pool} ${target.container}`;
+  const again = `run: daos container check --repair ${needsForce ? '--force ' : ''}${target.pool} ${target.container}`;
+  const remedy = repairs && !needsForce ? 'overwrite or remove them, or restore a backup, and destroy the snapshots that have them' : again;
   const failure = new DaosError('MISMATCH', `${inconsistent - repaired} of ${checked} objects are inconsistent, named above; ${remedy}`);
   throw new VerbFailure(
     new Error(`container ${target.name}: ${failure.detail}`),
@@ -81,6 +81,7 @@ async function checkObject(
   tx: Tx | undefined,
   oid: ObjectId,
   counts: Counts,
+  onAmbiguous: () => void,
 ): Promise<ObjectVerdict['state']> {
   const { io, signal } = context;
   signal.throwIfAborted();
@@ -101,7 +102,7 @@ async function checkObject(
   if (repaired > 0) io.print(`${subject}: the servers have repaired ${repaired} corrupt value${repaired === 1 ? '' : 's'}\n`);
   const repairs = context.options.repair === true;
   if (state !== 'sound') io[repairs ? 'notice' : 'error'](`${subject} is inconsistent: ${detail.replace(`${subject}: `, '')}`);
-  if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid)))) return state;
+  if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid, onAmbiguous)))) return state;
   counts.repaired = (counts.repaired ?? 0) + 1;
   return 'sound';
 }
@@ -122,6 +123,7 @@ async function repairObject(
   container: Container,
   tx: Tx | undefined,
   oid: ObjectId,
+  onAmbiguous: () => void,
 ): Promise<boolean> {
   const subject = `object ${objectIdToString(oid)}`;
   try {
@@ -133,6 +135,7 @@ async function repairObject(
     if (lost > 0) io.error(`${subject} has no copy of ${dkeys(lost)} that is known to be intact`);
     if (ambiguous > 0) {
       io.error(`${subject} has data of ${dkeys(ambiguous)} on some shards only, which may have been deleted; to keep it, add --force`);
+      onAmbiguous();
       return false;
     }
     if (lost > 0) return false;
