@@ -77,7 +77,7 @@ function apply(steps: readonly Step[]): { records: Map<string, string>; lost: nu
 
 describe('the resolution of a transaction', () => {
   it('leaves the same records, and writes none that it overwrites or punches', () =>
-    forSeeds(seedsOf('object/resolve', 300), (seed) => {
+    forSeeds(seedsOf('resolve', 300), (seed) => {
       const random = seededRandom(seed);
       const steps = Array.from({ length: 2 + random.below(24) }, () => randomStep(random));
       const resolved = resolve(steps);
