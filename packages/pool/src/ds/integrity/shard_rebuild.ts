@@ -26,7 +26,7 @@ export interface CorruptShard {
   readonly losesNothing: boolean;
 }
 
-const { UPIN, DOWN, DOWNOUT } = ComponentStatus;
+const { UPIN, DOWN, DOWNOUT, DRAIN } = ComponentStatus;
 const SERVER = { serverOnly: true } as const;
 
 export function serveShardRebuild(system: PoolSystem): void {
@@ -40,6 +40,8 @@ export function serveShardRebuild(system: PoolSystem): void {
   });
   xs.operation(ShardRebuildOp.EXCLUDE, async (shard: CorruptShard) => {
     const { pool, target, losesNothing } = shard;
+    // An exclusion would do nothing, and the drain's verification waits for this repair.
+    if (statusOf(system, shard) === DRAIN) throw new DaosError('NO_PERM', 'the target is being drained');
     await call(pool, POOL_EXCLUDE_CORRUPT, { targets: own(target), losesNothing });
     if ((statusOf(system, shard) & (DOWN | DOWNOUT)) === 0) throw new DaosError('AGAIN', 'the new pool map has not arrived');
   });
