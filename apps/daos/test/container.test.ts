@@ -260,15 +260,23 @@ it('daos container check --repair prints why the servers cannot repair an object
   expect([code, err]).toEqual([1, expect.stringContaining('failed to check container c1: object 1.0 is being rebuilt: DER_BUSY')]);
 });
 
+const repairs = (lost: number, ambiguous: number) => () => Promise.resolve({ repaired: 0, unverified: 0, lost, ambiguous, ranks: [] });
+
 it.each([
-  ['advises --force for data that only some shards have', 0, 'run: daos container check --repair --force dp c1'],
-  ['advises a restore for data without an intact copy', 1, 'overwrite or remove them, or restore a backup'],
-])('daos container check --repair %s', async (_, lost, remedy) => {
-  const object = {
-    inspect: () => Promise.resolve({ state: 'inconsistent' as const, detail: 'its replicas differ', repaired: 0 }),
-    repair: () => Promise.resolve({ repaired: 0, unverified: 0, lost, ambiguous: 1 - lost, ranks: [] }),
-  };
+  [
+    'advises --force, with its risk, for data that only some shards have',
+    repairs(0, 1),
+    /even if it was deleted, run: daos container check --repair --force dp c1$/,
+  ],
+  ['advises a restore for data without an intact copy', repairs(1, 0), /overwrite or remove them, or restore a backup/],
+  [
+    'does not advise to remove an object that the servers could not read',
+    () => Promise.reject(new DaosError('CSUM', 'the index is corrupt')),
+    /named above; some shards cannot be read: .*check again$/,
+  ],
+])('daos container check --repair %s', async (_, repair, remedy) => {
+  const object = { inspect: () => Promise.resolve({ state: 'inconsistent' as const, detail: 'its replicas differ', repaired: 0 }), repair };
   const system = fakeSystem({ containers: [{ uuid: CONT_UUID, label: 'c1', type: 'unknown', attrs: new Map(), object }] });
   const { code, err } = await daos(system, 'container', 'check', '--repair', 'dp', 'c1');
-  expect([code, err.trimEnd().split('\n').at(-1)]).toEqual([1, expect.stringContaining(remedy)]);
+  expect([code, err.trimEnd().split('\n').at(-1)]).toEqual([1, expect.stringMatching(remedy)]);
 });

@@ -160,7 +160,7 @@ class Host {
     if (words[1] === 'start' && words[0] === 'daos_local') await Promise.race([this.service.start(words.slice(4)), sleep(START_MS)]);
     else
       await this.programs.run(words[0] === 'dmg' ? words.toSpliced(1, 2) : words).catch((error: unknown) => {
-        const [, next] = /; run: (daos container check .*)/.exec(String(error)) ?? [];
+        const [, next] = / run: (daos container check .*)/.exec(String(error)) ?? [];
         if (next === undefined) throw error;
         return this.programs.run(next);
       });

@@ -8,7 +8,7 @@ import { forEachLimit } from '@daos/gurt';
 import { snapshotOf } from '../place.js';
 import { containerTarget, failAs, withContainer } from '../session.js';
 import { withStatusLine } from '../status_line.js';
-import { atSnapshot, explainBusy } from './at_snapshot.js';
+import { atSnapshot, epochText, explainBusy } from './at_snapshot.js';
 
 const OBJECTS_IN_FLIGHT = 8;
 /** Objects whose paths are looked for. */
@@ -23,20 +23,25 @@ interface Counts {
   repaired?: number;
 }
 
+/** Why a repair has left an object as it is, other than lost data. */
+type Obstacle = 'unreadable' | 'ambiguous';
+
 /** `daos container check`: has the servers verify each object, in one snapshot or else in the present and in all. */
 export async function run(context: VerbContext): Promise<VerbResult> {
   const target = containerTarget(context);
   const repairs = context.options.repair === true;
   if (context.options.force === true && !repairs) throw new Error('--force requires --repair');
   const counts: Counts = { checked: 0, skipped: 0, inconsistent: 0, ...(repairs && { repaired: 0 }) };
-  let needsForce = false;
+  const obstacles = new Set<Obstacle>();
+  let subject = `${target.pool} ${target.container}`;
   const started = new Date();
   context.io.print(`check container ${target.name} started at: ${started.toISOString()}\n`);
   const check = async (inner: VerbContext, pool: Pool, container: Container, tx?: Tx): Promise<void> => {
     const { io, signal } = inner;
     const left: DamagedObject[] = [];
+    if (tx?.epoch !== undefined) subject += ` --epc ${epochText(tx.epoch)}`;
     await forEachLimit(container.objects({ signal, ...(tx ? { tx } : { includesPunched: true }) }), OBJECTS_IN_FLIGHT, async (oid) => {
-      const state = await checkObject(inner, container, tx, oid, counts, () => (needsForce = true));
+      const state = await checkObject(inner, container, tx, oid, counts, obstacles);
       if (state !== 'sound' && left.length < NAMED_MAX)
         left.push({ container: container.uuid, label: undefined, oid, state, snapshot: tx?.epoch });
     });
@@ -64,14 +69,22 @@ export async function run(context: VerbContext): Promise<VerbResult> {
       `run_time: ${seconds} seconds\nscan_speed: ${Math.round(checked / seconds)} objs/sec\n`,
   );
   if (inconsistent === repaired) return { json: counts };
-  const again = `run: daos container check --repair ${needsForce ? '--force ' : ''}${target.pool} ${target.container}`;
-  const remedy = repairs && !needsForce ? 'overwrite or remove them, or restore a backup, and destroy the snapshots that have them' : again;
+  const remedy = repairs ? remedyFor(obstacles, subject) : `run: daos container check --repair ${target.pool} ${target.container}`;
   const failure = new DaosError('MISMATCH', `${inconsistent - repaired} of ${checked} objects are inconsistent, named above; ${remedy}`);
   throw new VerbFailure(
     new Error(`container ${target.name}: ${failure.detail}`),
     counts,
     new ContextError(`container ${target.name}`, failure),
   );
+}
+
+/** The remedy that gives up the least comes first; the next check names the rest. */
+function remedyFor(obstacles: ReadonlySet<Obstacle>, subject: string): string {
+  if (obstacles.has('unreadable'))
+    return 'some shards cannot be read: see "dmg pool query", and "Corrupt metadata" in the manual; then check again';
+  if (obstacles.has('ambiguous'))
+    return `overwrite or remove the data that only some shards have; or to keep it, even if it was deleted, run: daos container check --repair --force ${subject}`;
+  return 'overwrite or remove them, or restore a backup, and destroy the snapshots that have them';
 }
 
 /** Returns the state in which it is left. */
@@ -81,7 +94,7 @@ async function checkObject(
   tx: Tx | undefined,
   oid: ObjectId,
   counts: Counts,
-  onAmbiguous: () => void,
+  obstacles: Set<Obstacle>,
 ): Promise<ObjectVerdict['state']> {
   const { io, signal } = context;
   signal.throwIfAborted();
@@ -102,7 +115,7 @@ async function checkObject(
   if (repaired > 0) io.print(`${subject}: the servers have repaired ${repaired} corrupt value${repaired === 1 ? '' : 's'}\n`);
   const repairs = context.options.repair === true;
   if (state !== 'sound') io[repairs ? 'notice' : 'error'](`${subject} is inconsistent: ${detail.replace(`${subject}: `, '')}`);
-  if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid, onAmbiguous)))) return state;
+  if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid, obstacles)))) return state;
   counts.repaired = (counts.repaired ?? 0) + 1;
   return 'sound';
 }
@@ -123,7 +136,7 @@ async function repairObject(
   container: Container,
   tx: Tx | undefined,
   oid: ObjectId,
-  onAmbiguous: () => void,
+  obstacles: Set<Obstacle>,
 ): Promise<boolean> {
   const subject = `object ${objectIdToString(oid)}`;
   try {
@@ -135,7 +148,7 @@ async function repairObject(
     if (lost > 0) io.error(`${subject} has no copy of ${dkeys(lost)} that is known to be intact`);
     if (ambiguous > 0) {
       io.error(`${subject} has data of ${dkeys(ambiguous)} on some shards only, which may have been deleted; to keep it, add --force`);
-      onAmbiguous();
+      obstacles.add('ambiguous');
       return false;
     }
     if (lost > 0) return false;
@@ -145,6 +158,7 @@ async function repairObject(
   } catch (error) {
     if (!isDaosError(error, 'CSUM', 'DATA_LOSS', 'NVME_IO')) return explainBusy(error);
     io.error(`${subject} cannot be repaired: ${describeError(error)}`);
+    obstacles.add('unreadable');
     return false;
   }
 }

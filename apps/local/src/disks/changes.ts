@@ -147,7 +147,7 @@ export class DiskChanges {
       const again =
         set.problems.has(old) && !force
           ? `. ${set.name(old)} has failed: bring it back, or give it up with ${replaceCommand(set.dir, set.name(slot))}`
-          : '';
+          : '. Afterwards, run this command again';
       throw new Error(`${replaceProblem(status)}${again}`);
     }
     // The service has not heard of a disk that failed right after it had joined.

@@ -245,7 +245,7 @@ function uncleanContainers({ containers, map, returns, name }: HealthFacts): Poo
     ),
     ...problem(
       manual.filter((one) => failedTargets(one).length === 0),
-      'all failed ranks are back, but objects may be missing, and setting it healthy accepts their loss; then run daos container check --repair --force',
+      'all failed ranks are back, but objects may be missing, and setting it healthy accepts their loss; then check and repair it',
       setHealthy,
     ),
   ];
