@@ -196,7 +196,7 @@ describe('bit rot', () => {
     const { kv, engine } = await filled('safe', 'RP_2G1', name);
     const before = logged('pool_corruption_repaired');
     flip(join(shardOf(engine), 'index.mdb'), `${name}-130`, mask);
-    expect(await (await pool.contOpen('safe')).objOpen(kv.oid).inspect()).toMatchObject({ state: 'sound' });
+    expect(await (await pool.contOpen('safe')).objOpen(kv.oid).inspect(undefined)).toMatchObject({ state: 'sound' });
     await until(() => logged('pool_corruption_repaired') > before, 600);
     await dmg('pool set-prop tank scrub:timed');
   });
