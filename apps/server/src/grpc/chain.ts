@@ -92,10 +92,11 @@ function isCancellation(error: unknown): boolean {
   return isDaosError(error, 'CANCELED') || (error as Error | undefined)?.name === 'AbortError';
 }
 
-/** Clients ask again and again while the service starts or a pool is locked, and any server for the way to its leader. */
+/** Clients ask again and again while the service starts or a pool is locked or being upgraded, and any server for the way to its leader. */
 function isNoNews(error: unknown): boolean {
   const isRedirect = error instanceof NotLeaderError || error instanceof NotReplicaError;
-  return isRedirect || isUnavailable(error) || isUninitialized(error) || isFault(error, FAULT_ROLLED_BACK, FAULT_POOL_LOCKED);
+  const isPending = isFault(error, FAULT_ROLLED_BACK, FAULT_POOL_LOCKED) || isDaosError(rootCause(error), 'AGAIN');
+  return isRedirect || isPending || isUnavailable(error) || isUninitialized(error);
 }
 
 /** The component that the certificate names. Refuses one that may not call `path`. */

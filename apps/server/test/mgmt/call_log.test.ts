@@ -10,6 +10,7 @@ it.each([
   ['the end of a call that its caller has cancelled', 'debug', AbortSignal.abort().reason as Error],
   ['the end of its request to an engine', 'debug', new DaosError('CANCELED', 'aborted')],
   ['that end with a context', 'debug', new ContextError('aborted', new DaosError('CANCELED'))],
+  ['work in progress, for which its caller asks again,', 'debug', new DaosError('AGAIN', 'still being upgraded')],
   ['another failure', 'error', new Error('broken')],
 ])('%s is logged as %s', async (_, level, error) => {
   const lines: string[] = [];
@@ -31,5 +32,5 @@ it.each([
     options,
     () => new Metadata(),
   );
-  expect(lines).toEqual([expect.stringMatching(`^${level} .*(is locked|aborted|broken)`)]);
+  expect(lines).toEqual([expect.stringMatching(`^${level} .*(is locked|aborted|upgraded|broken)`)]);
 });

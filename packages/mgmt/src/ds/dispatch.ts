@@ -38,7 +38,8 @@ export function drpcMethod<Req, Resp extends WithStatus>(
       const result = await handler(decoded);
       return encodeMessage(response, response.fromPartial({ ...result, status: 0 }));
     } catch (error) {
-      log.error(`${name} failed: ${errorMessage(error)}`);
+      // The caller asks again, for example until an upgrade has ended.
+      log[isDaosError(error, 'AGAIN') ? 'debug' : 'error'](`${name} failed: ${errorMessage(error)}`);
       return failed(isDaosError(error) ? error : new DaosError('MISC', `${name}: ${String(error)}`));
     }
   };
