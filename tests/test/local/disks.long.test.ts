@@ -217,17 +217,23 @@ describe('daos_local on disks', () => {
   );
 
   it(
-    'refuses to change another disk while it tries again to start a damaged one',
+    'counts a damaged disk as failed while it tries to start that again, until its engine joins',
     async () => {
       await start('abc', '--size=200MB');
       await service.stop();
-      writeFileSync(join(cwd, 'a/engine/scm/superblock'), 'damaged');
+      const path = join(cwd, 'a/engine/scm/superblock');
+      const intact = readFileSync(path);
+      writeFileSync(path, 'damaged');
       await start('abc');
       const from = output().length;
       await until(() => output().includes(`starting the server of ${join(cwd, 'a')} again`, from), 50);
-      await fails('disk replace b e', /a is not in service/);
+      const [{ disks }] = await Promise.all([service.status(), fails('disk replace b e', /a is not in service/)]);
+      expect(disks[0]).toMatchObject({ state: 'failed', problem: expect.stringContaining('its engine does not start') });
       await fails('disk add e', /a is not in service/);
       expect(readdirSync(join(cwd, 'e'))).toEqual([]);
+
+      writeFileSync(path, intact);
+      await until(async () => (await service.status()).disks.every(({ state }) => state === 'ok'), 2000);
     },
     TIMEOUT_MS,
   );

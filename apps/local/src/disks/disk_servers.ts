@@ -19,6 +19,7 @@ const PATIENCE_MS = 2_000;
 const RETRY_MS_FIRST = 2_000;
 /** A server that has run this long is restarted without a pause. */
 const RETRY_MS_MAX = 60_000;
+const ENGINE_FAILURE = 'its engine does not start';
 
 /** What runs the processes. Servers are numbered by slot. */
 export interface ServerHost extends Pick<ClientHost, 'folder'> {
@@ -149,6 +150,16 @@ export class DiskServers {
       if (this.runs.has(slot) || performance.now() < (this.retries.get(slot)?.atMs ?? 0)) continue;
       if (set.member(slot).state !== 'new') await this.restart(slot);
     }
+    if (set.retried.size > 0) await this.endRetries();
+  }
+
+  private async endRetries(): Promise<void> {
+    const slots = [...this.set.retried.keys()];
+    using ranks = await this.connect();
+    const members = await ranks.peek(slots);
+    const joined = slots.filter((slot, index) => this.hasJoined(slot, members[index]));
+    for (const slot of joined) this.set.retried.delete(slot);
+    if (joined.length > 0) await this.set.save();
   }
 
   private async problemOf(slot: number, run: Run): Promise<string | undefined> {
@@ -160,7 +171,7 @@ export class DiskServers {
     if (found.storage && run.identity !== found.storage.identity) return 'it was exchanged while in use';
     this.seenMs.set(slot, Date.now());
     const failure = await this.engineFailure(slot, run);
-    if (failure !== undefined) return `its engine does not start: ${failure}`;
+    if (failure !== undefined) return `${ENGINE_FAILURE}: ${failure}`;
     if (performance.now() < run.writeTestDueMs) return undefined;
     run.writeTestDueMs = performance.now() + WRITE_TEST_MS;
     return writeProblem(found.path);
@@ -213,8 +224,11 @@ export class DiskServers {
       return set.save();
     }
     this.retryLater(slot);
-    if (set.problems.has(slot)) {
+    const last = set.problems.get(slot);
+    if (last !== undefined) {
       set.attach(slot, place.path);
+      // Unlike the other problems, only the attempt shows whether this one has ended.
+      if (last.startsWith(ENGINE_FAILURE)) set.retried.set(slot, last);
       await set.commit();
       if (set.problems.has(slot)) return;
       await this.configure();

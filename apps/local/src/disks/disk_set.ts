@@ -23,6 +23,8 @@ export class DiskSet implements DiskRecord {
   servers: DiskRecord['servers'] = [];
   verdict: DiskRecord['verdict'];
   readonly problems = new Map<number, string>();
+  /** The last problems of attached disks whose engines are being tried again. `status` shows them until those have joined. */
+  readonly retried = new Map<number, string>();
   private files: Label['files'];
   private readonly locks = new Map<number, ProcessLock | undefined>();
 
@@ -63,6 +65,7 @@ export class DiskSet implements DiskRecord {
   detach(slot: number, problem: string): void {
     this.locks.get(slot)?.release();
     this.locks.delete(slot);
+    this.retried.delete(slot);
     this.problems.set(slot, problem);
   }
 
@@ -114,11 +117,10 @@ export class DiskSet implements DiskRecord {
   /** The record is a cache, so a full file system leaves it as it is. */
   save(): Promise<void> {
     const { dir, membership, places, servers, verdict } = this;
-    return writeRecord({ dir, membership, places, servers, verdict, outages: Object.fromEntries(this.problems) }).catch(
-      (error: unknown) => {
-        if (!isNoRoom(error)) throw error;
-      },
-    );
+    const outages = Object.fromEntries([...this.retried, ...this.problems]);
+    return writeRecord({ dir, membership, places, servers, verdict, outages }).catch((error: unknown) => {
+      if (!isNoRoom(error)) throw error;
+    });
   }
 
   describeProblems(): string {
