@@ -5,6 +5,7 @@ import { LeaderSearch, dcPoolConnect, dcRsvcCall, type DcSystem, type ServicePee
 import { defineServiceRpc, type ServiceReply, type ServiceRequest } from '@daos/pool/rpc';
 
 import { servicePeer } from '../src/dc/connect.js';
+import { PoolSystem } from '../src/ds/system.js';
 
 const ECHO = defineServiceRpc({
   name: 'ECHO',
@@ -137,6 +138,20 @@ describe('call of a replicated service', () => {
     };
     const answer = await dcRsvcCall(peer(cart, [2], findRanks), ECHO, UUID_NIL, { n: 5 });
     expect([answer.body, asked]).toEqual([{ n: 5 }, 2]);
+  });
+
+  it('of an engine follows a service whose only replica has moved before the engine has heard of it', async () => {
+    const caller = new FakeCart((rank, { body }) => (rank === 3 ? done(body.n, 3) : status('NOTREPLICA')));
+    const system = {
+      caller,
+      xs: { hlc: new Hlc() },
+      postponed: new Set(),
+      searches: new Map(),
+      serviceRanks: () => (caller.seen.length < 2 ? [1] : [3]),
+      withLeader: (_: unknown, search: LeaderSearch) => search,
+    };
+    const answer = await dcRsvcCall(PoolSystem.prototype.peer.call(system, uuidGenerate()), ECHO, UUID_NIL, { n: 5 });
+    expect([answer.body, caller.seen.map(({ rank }) => rank)]).toEqual([{ n: 5 }, [1, 1, 3]]);
   });
 
   it('gives up at its deadline with the last error', async () => {

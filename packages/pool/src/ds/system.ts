@@ -171,7 +171,9 @@ export class PoolSystem {
     let search = this.searches.get(pool);
     if (!search) this.searches.set(pool, (search = new LeaderSearch(svcRanks)));
     else search.add(svcRanks);
-    return { cart: this.caller, hlc: this.xs.hlc, pool, search: this.withLeader(pool, search) };
+    // All known replicas may be gone before the record arrives that names their successors.
+    const findRanks = async (): Promise<readonly number[]> => this.serviceRanks(pool);
+    return { cart: this.caller, hlc: this.xs.hlc, pool, search: this.withLeader(pool, search), findRanks };
   }
 
   /** Makes a search begin at the leader that has sent the pool map. Another replica may hang, which costs the timeout of an RPC. */
