@@ -15,11 +15,13 @@ it('a failed call answers its status, and behind it what is wrong', async () => 
 });
 
 it.each([
-  ['AGAIN', 0],
-  ['NOSPACE', 1],
-] as const)('a call that ends with DER_%s logs %i errors', async (der, count) => {
+  ['POOL_UPGRADE', 'AGAIN', 0],
+  ['POOL_UPGRADE', 'NOSPACE', 1],
+  ['POOL_CREATE', 'AGAIN', 1],
+] as const)('%s that ends with DER_%s logs %i errors', async (name, der, count) => {
   const logged = jest.spyOn(getLogger('mgmt'), 'error').mockImplementation(() => undefined);
-  await drpcMethod('PING', PingRankReq, DaosResp, () => Promise.reject(new DaosError(der)))(new Uint8Array(0));
-  expect(logged).toHaveBeenCalledTimes(count);
+  await drpcMethod(name, PingRankReq, DaosResp, () => Promise.reject(new DaosError(der)))(new Uint8Array(0));
+  const errors = logged.mock.calls.length;
   logged.mockRestore();
+  expect(errors).toBe(count);
 });

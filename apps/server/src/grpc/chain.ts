@@ -82,7 +82,7 @@ export async function runUnary<Req, Resp>(
     const elapsed = (performance.now() - started).toFixed(1);
     const line = `gRPC handler for ${path.slice(1)} failed: ${logText(error)} (elapsed: ${elapsed}ms)`;
     const isAbandoned = call.cancelled && isCancellation(rootCause(error));
-    if (isAbandoned || isNoNews(error)) options.log.debug(line);
+    if (isAbandoned || isNoNews(error) || isUpgrading(path, error)) options.log.debug(line);
     else options.log.error(line);
     return { error: toGrpcStatus(relayedError(error, relayOf(options.listenHost, call.getPeer())), makeMetadata) };
   }
@@ -92,11 +92,15 @@ function isCancellation(error: unknown): boolean {
   return isDaosError(error, 'CANCELED') || (error as Error | undefined)?.name === 'AbortError';
 }
 
-/** Clients ask again and again while the service starts or a pool is locked or being upgraded, and any server for the way to its leader. */
+/** Clients ask again and again while the service starts or a pool is locked, and any server for the way to its leader. */
 function isNoNews(error: unknown): boolean {
   const isRedirect = error instanceof NotLeaderError || error instanceof NotReplicaError;
-  const isPending = isFault(error, FAULT_ROLLED_BACK, FAULT_POOL_LOCKED) || isDaosError(rootCause(error), 'AGAIN');
-  return isRedirect || isPending || isUnavailable(error) || isUninitialized(error);
+  return isRedirect || isUnavailable(error) || isUninitialized(error) || isFault(error, FAULT_ROLLED_BACK, FAULT_POOL_LOCKED);
+}
+
+/** The client repeats this call until the upgrade has ended. */
+function isUpgrading(path: string, error: unknown): boolean {
+  return path === '/mgmt.MgmtSvc/PoolUpgrade' && isDaosError(rootCause(error), 'AGAIN');
 }
 
 /** The component that the certificate names. Refuses one that may not call `path`. */

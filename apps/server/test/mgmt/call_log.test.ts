@@ -6,17 +6,19 @@ import { faultPoolLocked } from '../../src/faults.js';
 import { runUnary, type ChainOptions } from '../../src/grpc/chain.js';
 
 it.each([
-  ['a locked pool, which its caller waits for,', 'debug', faultPoolLocked('tank', '1', 'noon')],
-  ['the end of a call that its caller has cancelled', 'debug', AbortSignal.abort().reason as Error],
-  ['the end of its request to an engine', 'debug', new DaosError('CANCELED', 'aborted')],
-  ['that end with a context', 'debug', new ContextError('aborted', new DaosError('CANCELED'))],
-  ['work in progress, for which its caller asks again,', 'debug', new DaosError('AGAIN', 'still being upgraded')],
-  ['another failure', 'error', new Error('broken')],
-])('%s is logged as %s', async (_, level, error) => {
+  ['a locked pool, which its caller waits for,', 'debug', 'PoolEvict', faultPoolLocked('tank', '1', 'noon')],
+  ['the end of a call that its caller has cancelled', 'debug', 'PoolEvict', AbortSignal.abort().reason as Error],
+  ['the end of its request to an engine', 'debug', 'PoolEvict', new DaosError('CANCELED', 'aborted')],
+  ['that end with a context', 'debug', 'PoolEvict', new ContextError('aborted', new DaosError('CANCELED'))],
+  ['an upgrade in progress, for which its caller asks again,', 'debug', 'PoolUpgrade', new DaosError('AGAIN', 'still being upgraded')],
+  ['another failure of an upgrade', 'error', 'PoolUpgrade', new DaosError('IO', 'broken')],
+  ['DER_AGAIN of another call', 'error', 'PoolEvict', new DaosError('AGAIN', 'broken')],
+  ['another failure', 'error', 'PoolEvict', new Error('broken')],
+])('%s is logged as %s', async (_, level, method, error) => {
   const lines: string[] = [];
   const log = { debug: (line: string) => lines.push(`debug ${line}`), error: (line: string) => lines.push(`error ${line}`) };
   const call = {
-    getPath: () => '/mgmt.MgmtSvc/PoolEvict',
+    getPath: () => `/mgmt.MgmtSvc/${method}`,
     getPeer: () => '',
     request: { sys: 'daos_server-2.9.100' },
     metadata: new Metadata(),

@@ -38,8 +38,9 @@ export function drpcMethod<Req, Resp extends WithStatus>(
       const result = await handler(decoded);
       return encodeMessage(response, response.fromPartial({ ...result, status: 0 }));
     } catch (error) {
-      // The caller asks again, for example until an upgrade has ended.
-      log[isDaosError(error, 'AGAIN') ? 'debug' : 'error'](`${name} failed: ${errorMessage(error)}`);
+      // The caller repeats this call until the upgrade has ended.
+      const isUpgrading = name === 'POOL_UPGRADE' && isDaosError(error, 'AGAIN');
+      log[isUpgrading ? 'debug' : 'error'](`${name} failed: ${errorMessage(error)}`);
       return failed(isDaosError(error) ? error : new DaosError('MISC', `${name}: ${String(error)}`));
     }
   };
