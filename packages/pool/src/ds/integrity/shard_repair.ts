@@ -28,14 +28,19 @@ const log = getLogger('pool');
 export function startShardRepair(xs: TargetXstream, children: PoolChildren): { stop(): void } {
   const stopping = new AbortController();
   const running = children.repairing;
+  const count = (pool: Uuid, change: number): void => {
+    const repairs = (running.get(pool) ?? 0) + change;
+    if (repairs > 0) running.set(pool, repairs);
+    else running.delete(pool);
+  };
   const run = (pool: Uuid, work: Promise<void>): void => {
-    running.add(pool);
+    count(pool, 1);
     work
       .catch((error: unknown) => {
         if (stopping.signal.aborted || isOver(error)) return;
         report(xs, pool, `was not repaired: ${errorMessage(error)}; see "Corrupt metadata" in the administration guide`);
       })
-      .finally(() => running.delete(pool));
+      .finally(() => count(pool, -1));
   };
   children.onCorrupt((pool, damage) => run(pool, repair(xs, pool, damage, stopping.signal)));
   children.onStart(({ uuid: pool }) => {

@@ -71,8 +71,8 @@ export interface PropsArgs {
 export class PoolChildren {
   /** The pools whose shard does not recover from I/O errors. */
   readonly failing = new Set<Uuid>();
-  /** The pools whose corrupt index is being restored, or its shard excluded and refilled. */
-  readonly repairing = new Set<Uuid>();
+  /** The pools whose corrupt index is being restored, or its shard excluded and refilled, with the number of those repairs. */
+  readonly repairing = new Map<Uuid, number>();
   private readonly shards = new Map<Uuid, TargetShard>();
   private readonly postponed = new Set<Uuid>();
   private readonly mapHooks: ((pool: Uuid) => void)[] = [];
