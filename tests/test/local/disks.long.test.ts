@@ -41,16 +41,34 @@ async function writeAndCompare(): Promise<void> {
   for (const [key, data] of objects.entries()) expect((await service.s3().send(`GET /data/${key}`)).body.equals(data)).toBe(true);
 }
 
-/** Kills the system when the command has reached `step`, starts it, and repeats the command. */
-async function interrupted(line: string, step: string): Promise<void> {
+/** Kills the system when the command has reached `step`. */
+async function killedAt(line: string, step: string): Promise<void> {
   const [from, command] = [output().length, local(line)];
   let hasEnded = false;
   void command.then(() => (hasEnded = true));
   await until(() => hasEnded || output().includes(step, from), 50);
   await service.kill();
   expect((await command).stderr).toMatch(/run the command again/);
+}
+
+/** Also starts the system, and repeats the command. */
+async function interrupted(line: string, step: string): Promise<void> {
+  await killedAt(line, step);
   await start('');
   await succeeds(line);
+}
+
+async function daos(line: string): Promise<number | null> {
+  return (await runCommand('daos', 'daos', line.split(' '), { cwd, env: { DAOS_AGENT_DRPC_DIR: join(service.dir, 'run') } })).code;
+}
+
+/** Stores a file without redundancy, as `plain/file` in `tank`. */
+async function storeUnreplicated(): Promise<Buffer> {
+  const data = randomBytes(4_000_000);
+  writeFileSync(join(cwd, 'file'), data);
+  await daos('container create tank plain --type=POSIX --properties=rd_fac:0 --file-oclass=SX');
+  expect(await daos('filesystem copy --src file --dst daos://tank/plain/file')).toBe(0);
+  return data;
 }
 
 /** Repeats each call until `work` is done. */
@@ -94,8 +112,6 @@ describe('daos_local on disks', () => {
     'moves the data without redundancy of each pool to the disks that replace working ones',
     async () => {
       await start('ab', '--size=200MB');
-      const env = { DAOS_AGENT_DRPC_DIR: join(service.dir, 'run') };
-      const daos = async (line: string) => (await runCommand('daos', 'daos', line.split(' '), { cwd, env })).code;
       const create = ['-o', join(service.dir, 'daos_control.yml'), 'pool', 'create', '--scm-size=48MiB', '--nvme-size=64MiB', 'second'];
       expect(await runCommand('dmg', 'dmg', create, { cwd })).toMatchObject({ code: 0, stderr: '' });
       const data = randomBytes(4_000_000);
@@ -118,11 +134,58 @@ describe('daos_local on disks', () => {
   );
 
   it(
+    'does not give up a disk that worked when its replacement was ordered, and is absent when that is resumed or repeated',
+    async () => {
+      await start('abc', '--size=200MB');
+      const data = await storeUnreplicated();
+      await killedAt('disk replace a e', 'formatting');
+      renameSync(join(cwd, 'a'), join(cwd, 'away'));
+      const from = output().length;
+      await start('');
+      await until(() => /e (is|was not put) in service/.test(output().slice(from)), 500);
+      const remedy = /\/a has failed: bring it back, or give it up with daos_local disk replace \S+\/e /;
+      expect(output().slice(from)).toMatch(remedy);
+      await until(
+        async () => /disk replace \S+\/e .* only if the old disk is lost for good/.test((await service.status()).next ?? ''),
+        2000,
+      );
+      await fails('disk replace a e', remedy);
+
+      renameSync(join(cwd, 'away'), join(cwd, 'a'));
+      await until(async () => (await service.status()).disks[0]?.state === 'ok', 2000);
+      await succeeds('disk replace a e');
+      expect(await daos('filesystem copy --src daos://tank/plain/file --dst back')).toBe(0);
+      expect(readFileSync(join(cwd, 'back')).equals(data)).toBe(true);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'gives up a damaged disk that is being started again when its replacement is ordered',
+    async () => {
+      await start('abc', '--size=200MB');
+      await storeUnreplicated();
+      await service.stop();
+      writeFileSync(join(cwd, 'a/engine/scm/superblock'), 'damaged');
+      await start('abc');
+      await until(async () => /only if the old disk is lost for good/.test((await service.status()).next ?? ''), 2000);
+      const from = output().length;
+      await until(() => output().includes(`starting the server of ${join(cwd, 'a')} again`, from), 50);
+      // The attempt now lasts for the whole replacement.
+      const { pid } = service
+        .processes()
+        .find(({ name, pid: id }) => name === 'daos_server' && readFileSync(`/proc/${id}/cmdline`, 'utf8').includes('daos_server.yml'))!;
+      process.kill(pid, 'SIGSTOP');
+      await succeeds('disk replace a e');
+      expect((await service.status()).disks.map(({ state }) => state)).toEqual(['ok', 'ok', 'ok']);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
     'readmits a disk that returns after a resume, with its data without redundancy',
     async () => {
       await start('ab', '--size=200MB');
-      const env = { DAOS_AGENT_DRPC_DIR: join(service.dir, 'run') };
-      const daos = async (line: string) => (await runCommand('daos', 'daos', line.split(' '), { cwd, env })).code;
       const data = randomBytes(4_000_000);
       writeFileSync(join(cwd, 'file'), data);
       await daos('container create tank plain --type=POSIX --properties=rd_fac:0');
@@ -183,8 +246,8 @@ describe('daos_local on disks', () => {
     'makes running clients wait, and not fail, while two disks resume from one',
     async () => {
       await start('ab');
-      await using daos = await daosInit({ agentDir: join(service.dir, 'run') });
-      const pool = await daos.poolConnect('tank', { mode: 'rw' });
+      await using client = await daosInit({ agentDir: join(service.dir, 'run') });
+      const pool = await client.poolConnect('tank', { mode: 'rw' });
       await pool.contCreate({ label: 'values' });
       const values = await (await pool.contOpen('values', { mode: 'rw' })).kvCreate();
       const patient = { timeoutMs: TIMEOUT_MS };

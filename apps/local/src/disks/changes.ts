@@ -40,6 +40,8 @@ const LEVEL_QUERY_MS = 30_000;
  * 2. It is formatted, and its engine joins as a new rank: `filling`.
  * 3. The management service gives it the place of the old rank, or the pools are extended to it.
  * 4. It is `active`, and the old disk's slot is free. The files of that disk stay, unless they are within the new one.
+ *
+ * Only a command gives up the data of a disk, and only if that had failed when the command was given.
  */
 export class DiskChanges {
   private readonly set: DiskSet;
@@ -61,12 +63,13 @@ export class DiskChanges {
     const isRepeated =
       isEnrolled &&
       (named === undefined || (isUnfinished(set.member(present)) && (named === present || successorOf(set.membership, named) === present)));
-    if (isRepeated) return this.fill(present);
+    // Repeating a command for the old disk is no consent: that disk may have worked the first time.
+    if (isRepeated) return this.fill(present, named === present ? await this.shownAsFailed() : undefined);
     if (named === undefined)
       throw new Error(`${old} is not a disk of this system, which has ${set.slots.map((each) => set.name(each)).join(', ')}`);
     const slot = successorOf(set.membership, named) ?? named;
     if (slot !== named && set.attached.includes(slot)) {
-      if (successor === undefined) return this.fill(slot);
+      if (successor === undefined) return this.fill(slot, await this.shownAsFailed());
       throw new Error(`${set.name(slot)} is already replacing ${old}: run ${replaceCommand(set.dir, old)}`);
     }
     const path = successor ?? this.formerPath(slot);
@@ -74,7 +77,8 @@ export class DiskChanges {
     if (set.problems.has(slot) && set.member(slot).state !== 'new') await servers.inTurn(() => servers.restart(slot));
     await this.checkOthers(slot);
     const { replaces = [], isAdded } = set.member(slot);
-    await this.fill(await this.enroll(path, { replaces: [...replaces, slot], ...(isAdded && { isAdded }) }));
+    const givenUp = await this.shownAsFailed();
+    await this.fill(await this.enroll(path, { replaces: [...replaces, slot], ...(isAdded && { isAdded }) }), givenUp);
   }
 
   async add(path: string): Promise<void> {
@@ -88,25 +92,25 @@ export class DiskChanges {
     await this.fill(await this.enroll(path, { isAdded: true }));
   }
 
-  async fill(slot: number): Promise<void> {
+  /** Data that only the disk to be replaced has may be lost if that is among `givenUp`, and still out of service. */
+  async fill(slot: number, givenUp: ReadonlySet<number> = new Set()): Promise<void> {
     const { set } = this;
     const path = set.name(slot);
     if (!isUnfinished(set.member(slot))) return this.tell(`${path} is already a disk of this system`);
     const names = { membership: set.membership, places: [...set.places], servers: set.servers };
     try {
-      await this.putInService(slot);
+      await this.putInService(slot, givenUp);
     } catch (cause) {
       // The pool may notice a failure of the disk first, and knows only its rank.
       const problem = set.problems.get(slot) ?? (await writeProblem(path));
-      const text = cause instanceof RpcStatusError ? cause.details : errorMessage(cause);
-      if (problem === undefined) throw new Error(inDiskTerms(inDiskTerms(text, set), names), { cause });
+      if (problem === undefined) throw new Error(inDiskTerms(inDiskTerms(textOf(cause), set), names), { cause });
       throw new Error(`the new disk ${path} has failed: ${problem}. Mount another one, and run: ${replaceCommand(set.dir, path)}`, {
         cause,
       });
     }
   }
 
-  private async putInService(slot: number): Promise<void> {
+  private async putInService(slot: number, givenUp: ReadonlySet<number>): Promise<void> {
     const { set, servers } = this;
     const path = set.name(slot);
     if (set.member(slot).state === 'new') await servers.inTurn(() => this.format(slot));
@@ -114,7 +118,7 @@ export class DiskChanges {
     assert(rank !== undefined, 'a disk that is being filled has a rank');
     this.tell(`filling ${path}`);
     using ranks = await servers.connect();
-    const problem = await this.succeed(ranks, slot, rank, replaces);
+    const problem = await this.succeed(ranks, slot, rank, givenUp);
     if (isAdded) await this.extendPools(ranks, rank);
     await servers.inTurn(async () => {
       await servers.stop(replaces);
@@ -127,29 +131,32 @@ export class DiskChanges {
   }
 
   /** Returns what data has no intact copy, if any. */
-  private async succeed(ranks: Ranks, slot: number, successor: number, replaces: readonly number[]): Promise<string | undefined> {
+  private async succeed(ranks: Ranks, slot: number, successor: number, givenUp: ReadonlySet<number>): Promise<string | undefined> {
     const { set, servers } = this;
     const { client } = ranks;
+    const { replaces = [] } = set.member(slot);
     const known = await Promise.all(replaces.map(async (each) => set.member(each).rank ?? (await ranks.rankOf(each))));
     const [rank, ...failed] = known.filter((each) => each !== undefined);
     if (rank === undefined) return undefined;
     const old = replaces[known.indexOf(rank)] ?? slot;
-    const force = set.problems.has(old) || (await this.failedSlots()).has(old);
+    const force = givenUp.has(old) && (await this.slotsOutOfService()).has(old);
+    const refusal = async (text: string, otherwise = ''): Promise<string> =>
+      !force && (await this.shownAsFailed()).has(old)
+        ? `${text}. ${set.name(old)} has failed: bring it back, or give it up with ${replaceCommand(set.dir, set.name(slot))}`
+        : text + otherwise;
     // `checkNewDisk` has compared the sizes.
     const begin = (): Promise<unknown> => systemReplace(client, { rank, successor, force, overcommit: true }, STEP);
-    await begin().catch(async (error: unknown) => {
-      if (!errorMessage(error).includes('needs feature level') || !(await this.upgradePools(client))) throw error;
-      await begin();
-    });
+    await begin()
+      .catch(async (error: unknown) => {
+        if (!errorMessage(error).includes('needs feature level') || !(await this.upgradePools(client))) throw error;
+        await begin();
+      })
+      .catch(async (cause: unknown) => {
+        throw new Error(await refusal(textOf(cause)), { cause });
+      });
     const status = await systemReplaceWait(client, (text) => this.onProgress(inDiskTerms(text, set)), servers.signal);
     if (status.state === 'none') throw new Error('the replacement was cancelled: run the command again');
-    if (status.state === 'blocked') {
-      const again =
-        set.problems.has(old) && !force
-          ? `. ${set.name(old)} has failed: bring it back, or give it up with ${replaceCommand(set.dir, set.name(slot))}`
-          : '. Afterwards, run this command again';
-      throw new Error(`${replaceProblem(status)}${again}`);
-    }
+    if (status.state === 'blocked') throw new Error(await refusal(`${replaceProblem(status)}`, '. Afterwards, run this command again'));
     // The service has not heard of a disk that failed right after it had joined.
     const unknown = failed.filter((each) => !status.ranks.includes(each));
     if (unknown.length > 0) await systemRetire(client, { ranks: unknown.join() }, STEP);
@@ -262,6 +269,11 @@ export class DiskChanges {
     return new Set(set.slots.filter((slot) => set.problems.has(slot) || faulty.has(set.member(slot).rank ?? -1)));
   }
 
+  /** As `status` does, this counts a disk whose engine is being tried again. */
+  private async shownAsFailed(): Promise<Set<number>> {
+    return new Set([...(await this.failedSlots()), ...this.set.retried.keys()]);
+  }
+
   /** A disk whose engine does not start is tried again and again, and has no known problem during an attempt. */
   private async slotsOutOfService(): Promise<Set<number>> {
     const { set, servers } = this;
@@ -283,4 +295,8 @@ export class DiskChanges {
     if (other === undefined) return;
     throw new Error(`${set.name(other)} is not in service: wait until it is, or first run ${replaceCommand(set.dir, set.name(other))}`);
   }
+}
+
+function textOf(error: unknown): string {
+  return error instanceof RpcStatusError ? error.details : errorMessage(error);
 }

@@ -65,9 +65,11 @@ export function nextCommand({
   // A disk that works has to return to the pools with its data before it can be replaced.
   if (!disk || (lacksData && disks.some(({ state }) => state === 'down'))) return null;
   const isReady = disk.problem === undefined || disk.isReusable;
+  const hasSource = disks.some(({ successor, problem }) => successor === disk.path && problem === undefined);
+  const givesUp = lacksData && (disk.problem !== undefined || (isChanging('replaces')(disk) && !hasSource));
   const remarks = [
     ...(isReady || !places[disk.slot] ? [] : ['after mounting a new disk there']),
-    ...(lacksData && disk.problem !== undefined ? ['only if the old disk is lost for good: this gives up data that no other has'] : []),
+    ...(givesUp ? ['only if the old disk is lost for good: this gives up data that no other has'] : []),
   ];
   return replaceCommand(dir, disk.path) + (remarks.length > 0 ? `  # ${remarks.join(', and ')}` : '');
 }
