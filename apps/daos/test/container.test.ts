@@ -268,14 +268,20 @@ it.each([
     repairs(0, 1),
     /even if it was deleted, run: daos container check --repair --force dp c1$/,
   ],
-  ['advises a restore for data without an intact copy', repairs(1, 0), /overwrite or remove them, or restore a backup/],
+  ['advises to return excluded ranks before lost data is given up', repairs(1, 0), /return any excluded rank first; then restore/],
+  [
+    'advises the same for lost data whose blocks cannot be read',
+    () => Promise.reject(new DaosError('NVME_IO', 'short read')),
+    /return any excluded rank first; then restore/,
+    'lost',
+  ],
   [
     'does not advise to remove an object that the servers could not read',
     () => Promise.reject(new DaosError('CSUM', 'the index is corrupt')),
     /named above; some shards cannot be read: .*check again$/,
   ],
-])('daos container check --repair %s', async (_, repair, remedy) => {
-  const object = { inspect: () => Promise.resolve({ state: 'inconsistent' as const, detail: 'its replicas differ', repaired: 0 }), repair };
+])('daos container check --repair %s', async (_, repair, remedy, state: 'inconsistent' | 'lost' = 'inconsistent') => {
+  const object = { inspect: () => Promise.resolve({ state, detail: 'its replicas differ', repaired: 0 }), repair };
   const system = fakeSystem({ containers: [{ uuid: CONT_UUID, label: 'c1', type: 'unknown', attrs: new Map(), object }] });
   const { code, err } = await daos(system, 'container', 'check', '--repair', 'dp', 'c1');
   expect([code, err.trimEnd().split('\n').at(-1)]).toEqual([1, expect.stringMatching(remedy)]);

@@ -9,6 +9,7 @@ import { snapshotOf } from '../place.js';
 import { containerTarget, failAs, withContainer } from '../session.js';
 import { withStatusLine } from '../status_line.js';
 import { atSnapshot, epochText, explainBusy } from './at_snapshot.js';
+import { LOSS_REMEDY } from './list_damage.js';
 
 const OBJECTS_IN_FLIGHT = 8;
 /** Objects whose paths are looked for. */
@@ -84,7 +85,7 @@ function remedyFor(obstacles: ReadonlySet<Obstacle>, subject: string): string {
     return 'some shards cannot be read: see "dmg pool query", and "Corrupt metadata" in the manual; then check again';
   if (obstacles.has('ambiguous'))
     return `overwrite or remove the data that only some shards have; or to keep it, even if it was deleted, run: daos container check --repair --force ${subject}`;
-  return 'overwrite or remove them, or restore a backup, and destroy the snapshots that have them';
+  return LOSS_REMEDY;
 }
 
 /** Returns the state in which it is left. */
@@ -115,7 +116,7 @@ async function checkObject(
   if (repaired > 0) io.print(`${subject}: the servers have repaired ${repaired} corrupt value${repaired === 1 ? '' : 's'}\n`);
   const repairs = context.options.repair === true;
   if (state !== 'sound') io[repairs ? 'notice' : 'error'](`${subject} is inconsistent: ${detail.replace(`${subject}: `, '')}`);
-  if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid, obstacles)))) return state;
+  if (state !== 'sound' && !(repairs && (await repairObject(context, container, tx, oid, state, obstacles)))) return state;
   counts.repaired = (counts.repaired ?? 0) + 1;
   return 'sound';
 }
@@ -136,6 +137,7 @@ async function repairObject(
   container: Container,
   tx: Tx | undefined,
   oid: ObjectId,
+  found: ObjectVerdict['state'],
   obstacles: Set<Obstacle>,
 ): Promise<boolean> {
   const subject = `object ${objectIdToString(oid)}`;
@@ -158,7 +160,8 @@ async function repairObject(
   } catch (error) {
     if (!isDaosError(error, 'CSUM', 'DATA_LOSS', 'NVME_IO')) return explainBusy(error);
     io.error(`${subject} cannot be repaired: ${describeError(error)}`);
-    obstacles.add('unreadable');
+    // The verifier has read the shards of a lost object, so only its blocks fail.
+    if (found !== 'lost' || !isDaosError(error, 'NVME_IO')) obstacles.add('unreadable');
     return false;
   }
 }

@@ -4,6 +4,9 @@ import { damageSubject, dfsNameDamage, type NamedDamage } from '@daos/dfs/intern
 
 import { containerTarget, failAs, withContainer } from '../session.js';
 
+export const LOSS_REMEDY =
+  'return any excluded rank first; then restore, overwrite or remove what is still lost, and destroy the snapshots that have it';
+
 /** `daos container list-damage`: what the pool has recorded, by path. It fails if there is any. */
 export async function run(context: VerbContext): Promise<VerbResult> {
   const { io, signal } = context;
@@ -20,7 +23,7 @@ export async function run(context: VerbContext): Promise<VerbResult> {
   else if (objects.length === 0) io.print(`No damage is known in container ${target.name}\n`);
   if (objects.length === 0 && isComplete) return { json };
   const remedy = objects.some(({ state }) => state === 'lost')
-    ? 'return any excluded rank first; then restore, overwrite or remove what is still lost, and destroy the snapshots that have it'
+    ? LOSS_REMEDY
     : `run: daos container check --repair ${target.pool} ${target.container}`;
   throw new VerbFailure(new Error(`container ${target.name} has damaged data; ${remedy}`), json);
 }
