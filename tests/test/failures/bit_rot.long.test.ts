@@ -201,6 +201,34 @@ describe('bit rot', () => {
     await dmg('pool set-prop tank scrub:timed');
   });
 
+  it('beyond correction is shown by health while another rank is excluded, and repaired when that has returned', async () => {
+    await dmg('pool set-prop tank scrub:off');
+    const { kv, engine } = await filled('safe', 'RP_2G1', 'patient');
+    const object = (await pool.contOpen('safe')).objOpen(kv.oid);
+    const holders = object.layout().groups.flatMap((group) => group.map(({ rank }) => rank));
+    const away = [0, 1, 2].find((rank) => !holders.includes(rank));
+    await dmg('pool set-prop tank self_heal:exclude;delay_rebuild');
+    await dmg(`pool exclude --ranks=${away} tank`);
+    const outcomes = (): number[] => ['waits for its repair', 'was not repaired', 'it was rebuilt'].map(logged);
+    const before = outcomes();
+    const since = (): number[] => outcomes().map((count, index) => count - before[index]!);
+    flip(join(shardOf(engine), 'index.mdb'), 'patient-130', 0x60);
+    await object.inspect(undefined).catch((error: unknown) => expect(isDaosError(error, 'CSUM')).toBe(true));
+    await until(() => since().some(Boolean), 600);
+    expect(since()).toEqual([1, 0, 0]);
+    await until(async () => /writes on rank \d fail with DER_CSUM: an index is corrupt/.test(await dmg('pool query tank')), 600);
+
+    await dmg(`pool reintegrate --ranks=${away} tank`);
+    await dmg('pool set-prop tank self_heal:exclude;rebuild');
+    await until(() => since()[2]! > 0, 600);
+    await rebuilt(0);
+    expect(since()).toEqual([1, 0, 1]);
+    await kv.put('later', 'x');
+    expect(await unreadable(kv, 'patient')).toEqual([]);
+    await until(async () => !(await dmg('pool query tank')).includes('is corrupt'), 600);
+    await dmg('pool set-prop tank scrub:timed');
+  });
+
   it('beyond correction has a replicated shard rebuilt when it is found at a start, and keeps unreplicated objects', async () => {
     // Otherwise the start would create it, while the corrupt target is being excluded.
     await pool.contCreate({ label: 'home' });

@@ -20,3 +20,5 @@ export interface TargetReport {
 
 /** A `writeError`. Unlike a full tier, no change to the pool cures it. */
 export const DISK_FULL = 'NOSPACE: the disk is full';
+/** A `writeError`, until a repair of the shard can begin. */
+export const CORRUPT_INDEX = 'CSUM: an index is corrupt; see "Corrupt metadata" in the manual';

@@ -2,7 +2,7 @@ import { existsSync } from 'node:fs';
 import { rm } from 'node:fs/promises';
 import { join } from 'node:path';
 
-import { DaosError, Retry, isDaosError, isTransient, retrying, type Uuid } from '@daos/common';
+import { DaosError, Retry, isDaosError, isTransient, pause, retrying, type Uuid } from '@daos/common';
 import { RasId, RasSeverity, RasType, raiseRas, type TargetXstream } from '@daos/engine';
 import { Backoff, errorMessage, getLogger, replaceFile } from '@daos/gurt';
 import { vosPoolRepair, vosPoolReplace, vosUnreplicatedVerify } from '@daos/vos';
@@ -14,6 +14,8 @@ import { ShardRebuildOp, type CorruptShard } from './shard_rebuild.js';
 /** For each step of a rebuild: the pool may have no leader, another rank may have to return first, and the copying takes time. */
 const STEP_TIMEOUT_MS = 7 * 24 * 3_600_000;
 const PAUSES = { zeros: 0, firstMs: 100, factor: 2, maxMs: 2000 };
+const MAP_POLL_MS = 1000;
+const MANUAL = 'see "Corrupt metadata" in the manual';
 const log = getLogger('pool');
 
 /**
@@ -21,32 +23,27 @@ const log = getLogger('pool');
  *
  * 1. The index is restored from its checksums. That corrects one flipped bit per record, and needs no redundancy.
  * 2. Otherwise the pool excludes and reintegrates the target, unless the damage affects an object without redundancy. The
- *    reintegration sets the shard aside (`dsPoolReplaceShard`) and fills a new one.
+ *    reintegration sets the shard aside (`dsPoolReplaceShard`) and fills a new one. A refused exclusion is requested again with each new pool map.
  *
  * After a restart the corruption is found again. Two marker files tell that the target's exclusion is the repair's own.
  */
 export function startShardRepair(xs: TargetXstream, children: PoolChildren): { stop(): void } {
   const stopping = new AbortController();
-  const running = children.repairing;
-  const count = (pool: Uuid, change: number): void => {
-    const repairs = (running.get(pool) ?? 0) + change;
-    if (repairs > 0) running.set(pool, repairs);
-    else running.delete(pool);
-  };
   const run = (pool: Uuid, work: Promise<void>): void => {
-    count(pool, 1);
+    countRepairs(children, pool, 1);
     work
       .catch((error: unknown) => {
         if (stopping.signal.aborted || isOver(error)) return;
-        report(xs, pool, `was not repaired: ${errorMessage(error)}; see "Corrupt metadata" in the administration guide`);
+        report(xs, pool, `was not repaired: ${errorMessage(error)}; ${MANUAL}`);
       })
-      .finally(() => count(pool, -1));
+      .finally(() => countRepairs(children, pool, -1));
   };
   children.onCorrupt((pool, damage) => run(pool, repair(xs, pool, damage, stopping.signal)));
   children.onStart(({ uuid: pool }) => {
     const { inShard, beside } = markersOf(xs, pool);
     const isReplaced = existsSync(beside) && !existsSync(inShard);
-    if (isReplaced && !running.has(pool)) run(pool, reintegrate(xs, { pool, target: xs.target, losesNothing: true }, stopping.signal));
+    if (isReplaced && !children.repairing.has(pool))
+      run(pool, reintegrate(xs, { pool, target: xs.target, losesNothing: true }, stopping.signal));
   });
   return { stop: () => stopping.abort() };
 }
@@ -80,8 +77,25 @@ async function repair(xs: TargetXstream, pool: Uuid, damage: DaosError, signal: 
 }
 
 async function rebuild(xs: TargetXstream, pool: Uuid, signal: AbortSignal): Promise<void> {
+  const children = xs.tls(POOL_CHILDREN);
   const shard: CorruptShard = { pool, target: xs.target, losesNothing: await canCarryOver(xs, pool) };
-  const { inShard, beside } = markersOf(xs, pool);
+  // A reintegration that is not the repair's own replaces the shard too.
+  for (let isFirst = true; children.isCorrupt(pool); isFirst = false) {
+    const mapVersion = children.mapVersion(pool);
+    try {
+      await exclude(xs, shard, signal);
+    } catch (error) {
+      if (!isDaosError(error, 'RF', 'NO_PERM', 'BUSY')) throw error;
+      if (isFirst) report(xs, pool, `${refusalText(shard, error)}; ${MANUAL}`);
+      await awaitNewerMap(children, pool, mapVersion, signal);
+      continue;
+    }
+    return reintegrate(xs, shard, signal);
+  }
+}
+
+async function exclude(xs: TargetXstream, shard: CorruptShard, signal: AbortSignal): Promise<void> {
+  const { inShard, beside } = markersOf(xs, shard.pool);
   if (!existsSync(inShard)) await step(xs, ShardRebuildOp.CHECK_IN_SERVICE, shard, signal, (error) => isDaosError(error, 'AGAIN'));
   const markers = [inShard, beside];
   for (const marker of markers) await replaceFile(marker, '');
@@ -90,7 +104,30 @@ async function rebuild(xs: TargetXstream, pool: Uuid, signal: AbortSignal): Prom
     if (isDaosError(error, 'RF', 'NO_PERM')) for (const marker of markers.reverse()) await rm(marker);
     throw error;
   });
-  await reintegrate(xs, shard, signal);
+}
+
+function refusalText({ losesNothing }: CorruptShard, refusal: DaosError): string {
+  if (refusal.der !== 'RF') return `waits for its repair: ${refusal.detail}`;
+  return losesNothing ? 'waits for its repair until absent ranks have returned or are rebuilt' : `was not repaired: ${refusal.message}`;
+}
+
+/** This does not count as a repair, because the rebuild that it waits for includes a verification, which waits for repairs. */
+async function awaitNewerMap(children: PoolChildren, pool: Uuid, mapVersion: number, signal: AbortSignal): Promise<void> {
+  countRepairs(children, pool, -1);
+  try {
+    while (children.mapVersion(pool) === mapVersion) {
+      await pause(MAP_POLL_MS, signal);
+      signal.throwIfAborted();
+    }
+  } finally {
+    countRepairs(children, pool, 1);
+  }
+}
+
+function countRepairs({ repairing }: PoolChildren, pool: Uuid, change: number): void {
+  const repairs = (repairing.get(pool) ?? 0) + change;
+  if (repairs > 0) repairing.set(pool, repairs);
+  else repairing.delete(pool);
 }
 
 async function reintegrate(xs: TargetXstream, shard: CorruptShard, signal: AbortSignal): Promise<void> {

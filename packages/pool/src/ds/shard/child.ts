@@ -3,7 +3,7 @@ import { DaosError, type Epoch, type Uuid, type PoolMap } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream, type XstreamScheduler } from '@daos/engine';
 import { TargetTimestamps, vosPoolCreate, type DataOpener, type VosPool, type VosPoolCreateParams, type VosPoolInfo } from '@daos/vos';
 
-import type { TargetReport } from '../faults/target_report.js';
+import { CORRUPT_INDEX, type TargetReport } from '../faults/target_report.js';
 import type { LeaseState } from '../lease/target_lease.js';
 import type { ShardPlace } from './storage.js';
 import { storedEpoch } from './stored_epoch.js';
@@ -104,6 +104,11 @@ export class PoolChildren {
     return this.shard(pool).isCorrupt;
   }
 
+  /** The newest that the pool's shard knows, also while it is closed. DER_NONEXIST. */
+  mapVersion(pool: Uuid): number {
+    return this.shard(pool).mapVersion;
+  }
+
   /** Resolves when the rewrites of the pool's shard that were requested so far have ended. */
   async settled(pool: Uuid): Promise<void> {
     await this.shards.get(pool)?.settled();
@@ -153,10 +158,15 @@ export class PoolChildren {
   report(pool: Uuid): TargetReport {
     // what a detached index has decided is still open in the original, so it must not advance the horizon
     if (this.isDetached(pool)) return {};
-    const own = this.failing.has(pool) ? { isFailing: true, writeError: 'NVME_IO' } : undefined;
+    const own = this.ownTrouble(pool);
     // the hooks need an open shard
     if (own && !this.shard(pool).isOpen) return own;
     return Object.assign({}, ...this.reportHooks.map((hook) => hook(pool)), own) as TargetReport;
+  }
+
+  private ownTrouble(pool: Uuid): TargetReport | undefined {
+    if (this.failing.has(pool)) return { isFailing: true, writeError: 'NVME_IO' };
+    return this.shards.get(pool)?.isCorrupt && !this.repairing.has(pool) ? { writeError: CORRUPT_INDEX } : undefined;
   }
 
   setLease({ pool, state }: LeaseArgs): void {
