@@ -100,6 +100,15 @@ describe('the plan of a recovery', () => {
     });
   });
 
+  it('needs force also if an administrator has excluded the ranks that have the data', () => {
+    const excluded = { state: 'AdminExcluded' } as const;
+    const state = system({ members: { 0: excluded, 1: excluded } });
+    for (const ranks of [[2], RANKS]) {
+      const survivors = ranks.map((rank) => survivor(rank, stored(1)));
+      expect(plan(survivors, state).report).toMatchObject({ losses: [expect.stringMatching(/tank.*home.*rank 0,1$/)], needsForce: true });
+    }
+  });
+
   it('repeats an interrupted run without force, even if the services have a quorum by now', () => {
     const { record } = plan([survivor(2, stored(1))]);
     const again = plan([survivor(2, stored(1, MAP, [2]))], system({ record: record! }), true);

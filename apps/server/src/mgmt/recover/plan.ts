@@ -86,7 +86,12 @@ export function planRecovery(facts: RecoveryFacts): RecoveryPlan {
   const poolProblems = outlooks.flatMap(({ problems }) =>
     problems.map((one) => ({ ...one, address: present.get(one.rank)?.address ?? '' })),
   );
-  const losesData = givesUp.length > 0 && pools.some((pool) => pool.exceedsRedundancy);
+  const isAccepted = (pool: Uuid, rank: number): boolean =>
+    before.run?.exclusions.some((one) => one.pool === pool && one.rank === rank) === true;
+  // The pools also exclude ranks that an administrator has excluded from the system, which are not in `givesUp`.
+  const losesData = repaired.some(
+    ({ record, exceedsRedundancy, deadRanks }) => exceedsRedundancy && deadRanks.some((rank) => !isAccepted(record.uuid, rank)),
+  );
   const isEndangered = (member: Member): boolean =>
     givenUpEntry(before, member)?.hasLostData === true && !before.run?.readmitted.includes(member.rank);
   const endangered = ranksOf(here.filter((member) => returning.includes(member.rank) && isEndangered(member)));
