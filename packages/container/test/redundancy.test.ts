@@ -98,6 +98,54 @@ describe('redundancy of containers', () => {
     expect(await tolerances()).toEqual([1, 1]);
   });
 
+  describe('whose objects share fault domains', () => {
+    const rebuild = async (rank: number): Promise<void> => {
+      const { poolService, service } = fixture;
+      const ids = poolService.map.targetsOfRank(rank).map(({ id }) => id);
+      const next = poolMapUpdate(poolService.map, MapOp.FINISH_REBUILD, ids, {}).map;
+      await poolService.change(async (tx) => service.rebuildFinished(tx, next));
+      fixture.replaceMap(next);
+    };
+    const atRiskWithout = (rank: number): Promise<Uuid[]> => {
+      const { poolService, service } = fixture;
+      const ids = poolService.map.targetsOfRank(rank).map(({ id }) => id);
+      return poolService.read((tx) => service.containersAtRisk(tx, poolMapUpdate(poolService.map, MapOp.EXCLUDE, ids, {}).map));
+    };
+
+    it('tolerates no more than the remaining domains allow, although no rebuild has seen its objects', async () => {
+      for (const rank of [3, 2]) {
+        await exclude(rank);
+        await rebuild(rank);
+      }
+      // The second one can have no objects.
+      const [container] = [await make(2n), await make(4n)];
+      expect(await atRiskWithout(1)).toEqual([]);
+      await exclude(1);
+      expect(await atRiskWithout(0)).toEqual([container]);
+      await rebuild(1);
+      expect(await atRiskWithout(0)).toEqual([container]);
+    });
+
+    it('is unclean after a forced exclusion that exceeds the tolerance which a rebuild has reported', async () => {
+      const [spread, crowded] = [await make(1n), await make(1n)];
+      await exclude(3);
+      await fixture.service.toleranceReported(crowded, { mapVersion: fixture.poolService.map.version, failures: 0 });
+      await rebuild(3);
+      await exclude(1);
+      await rebuild(1);
+      await expect(fixture.open(alice, crowded, RW)).rejects.toMatchObject({ der: 'RF' });
+      await expect(fixture.open(alice, spread, RW)).resolves.toBeDefined();
+    });
+
+    it('stays healthy while a failure from before that report awaits its rebuild', async () => {
+      const container = await make(2n);
+      await exclude(3, 2);
+      await fixture.service.toleranceReported(container, { mapVersion: fixture.poolService.map.version, failures: 0 });
+      await rebuild(3);
+      await expect(fixture.open(alice, container, RW)).resolves.toBeDefined();
+    });
+  });
+
   it('is unclean after more: open handles are refused, opens give DER_RF unless forced, and the status says so', async () => {
     const { under } = await fixture.open(alice, await make(1n), RW);
     await exclude(1, 2);

@@ -56,7 +56,7 @@ import { RewriteGate } from './snapshot/rewrite_gate.js';
 import { RewriteStarts } from './snapshot/rewrite_starts.js';
 import { missedSnapshot } from './snapshot/schedule_plan.js';
 import { SnapshotScheduler } from './snapshot/scheduler.js';
-import { ToleranceReports, contExceedsTolerance, type ReportedTolerance } from './tolerance.js';
+import { ToleranceReports, type ReportedTolerance } from './tolerance.js';
 import { ContUndos } from './undo/cont_undos.js';
 import { noteClosedWriters, writerClosedAt } from './writers.js';
 
@@ -280,7 +280,7 @@ export class ContService implements PoolServiceExtension {
   containersAtRisk(tx: RdbTx, map: PoolMap, redundancyMin = 1): Uuid[] {
     return this.living(tx)
       .filter((uuid) => !contIsMarkedUnclean(tx, uuid) && contNumber(tx, uuid, ContProp.REDUN_FAC) >= redundancyMin)
-      .filter((uuid) => contIsUnclean(tx, map, uuid) || contExceedsTolerance(tx, this.pool.map, map, uuid));
+      .filter((uuid) => contIsUnclean(tx, map, uuid));
   }
 
   uncleanContainers(tx: RdbTx): Uuid[] {

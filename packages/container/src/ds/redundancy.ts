@@ -11,12 +11,13 @@ import {
   type PropertyEntry,
   type Uuid,
 } from '@daos/common';
-import { domainsMissingSince, isOutAfterFailure } from '@daos/pool/ds';
+import { isOutAfterFailure } from '@daos/pool/ds';
 import { revertedFailures } from '@daos/pool/internal';
 import type { RdbQueries, RdbTx } from '@daos/rdb';
 
 import { ContStatusFlag } from '../types.js';
 import { contNumber, contPropsStore } from './cont_props.js';
+import { contCheckTolerance } from './tolerance.js';
 
 /** A container's health under one version of the pool map. */
 export interface ContHealth {
@@ -28,7 +29,7 @@ export interface ContHealth {
 
 /**
  * A container is healthy as of a version of the pool map: when it was created, or stated so by its owner. It is unclean
- * when more fault domains than its redundancy factor allows failed at the same time since then: data may be lost. That
+ * when more fault domains than it tolerates (`contTolerance`) failed at the same time since then: data may be lost. That
  * is stored by the check that follows an exclusion, and stays until `ContRecovery` or the owner clears it.
  */
 export function contIsMarkedUnclean(tx: RdbTx, container: Uuid): boolean {
@@ -45,8 +46,7 @@ export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid): v
   const level = Number(contNumber(tx, container, ContProp.REDUN_LVL));
   const factor = Number(contNumber(tx, container, ContProp.REDUN_FAC));
   poolMapRedundancyVerify(map, mapVersion, map.faultLevel(level), factor, revertedFailures(tx));
-  const missing = domainsMissingSince(map, level, mapVersion);
-  if (missing > factor) throw new DaosError('RF', `${missing} fault domains await a rebuild, and the redundancy factor is ${factor}`);
+  contCheckTolerance(tx, map, container, mapVersion);
 }
 
 export function contIsUnclean(tx: RdbTx, map: PoolMap, container: Uuid): boolean {

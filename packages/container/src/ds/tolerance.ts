@@ -1,6 +1,9 @@
 import { f, messageCodec } from '@daos/cart';
-import { ComponentStatus, ContProp, STATUS_MOVING, type PoolMap, type Uuid } from '@daos/common';
+import { ComponentStatus, ContProp, DaosError, STATUS_MOVING, type PoolMap, type Uuid } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 import type { TargetXstream } from '@daos/engine';
+import { domainsMissingSince } from '@daos/pool/ds';
+import { isMissing } from '@daos/pool/internal';
 import type { RdbQueries, RdbTx } from '@daos/rdb';
 
 import { contNumber } from './cont_props.js';
@@ -16,23 +19,36 @@ export interface ReportedTolerance {
 const codec = messageCodec({ mapVersion: f.u32, failures: f.u32 });
 
 /**
- * The fault domains that a container may lose: its redundancy factor, or fewer if a rebuild had to put several shards of an object
- * into one domain. The end of each rebuild replaces that number; an earlier release left it in place when targets entered service.
+ * The fault domains that a container may lose: its redundancy factor, or fewer if several shards of an object are in one domain. The end
+ * of each rebuild reports that for the objects that exist, and the map bounds it for later ones.
  */
 export function contTolerance(tx: RdbQueries, map: PoolMap, container: Uuid): number {
   const factor = Number(contNumber(tx, container, ContProp.REDUN_FAC));
-  const bytes = tx.lookup(contPath(container), ContKey.TOLERANCE);
-  if (!bytes) return factor;
-  const { mapVersion, failures } = codec.decode(bytes);
-  const hasGrown = map.targets.some(({ status, inOutVersion }) => status === ComponentStatus.UPIN && inOutVersion > mapVersion);
-  return hasGrown ? factor : Math.min(factor, failures);
+  const reported = Math.min(factor, reportOf(tx, map, container)?.failures ?? factor);
+  const level = map.faultLevel(Number(contNumber(tx, container, ContProp.REDUN_LVL)));
+  // In a pool that is too small for its redundancy, a container cannot have objects.
+  if (reported === 0 || map.placeCount(level) <= factor) return reported;
+  const remaining = map.domainsOf(level).filter((domain) => map.targetsOf(domain).some((one) => isInService(one) || isMissing(one)));
+  return Math.max(0, Math.min(reported, remaining.length - 1));
 }
 
-/** Whether more fault domains have failed in the map `next` than the container's weakest object tolerates under `map`. */
-export function contExceedsTolerance(tx: RdbTx, map: PoolMap, next: PoolMap, container: Uuid): boolean {
+/** DER_RF when more fault domains await a rebuild than the container tolerates, and one has failed since `healthyVersion`. */
+export function contCheckTolerance(tx: RdbQueries, map: PoolMap, container: Uuid, healthyVersion: number): void {
+  if (!map.targets.some(isMissing)) return;
+  const level = Number(contNumber(tx, container, ContProp.REDUN_LVL));
+  // A report already accounts for the failures before it.
+  const missing = domainsMissingSince(map, level, Math.max(healthyVersion, reportOf(tx, map, container)?.mapVersion ?? 0));
   const tolerance = contTolerance(tx, map, container);
-  const level = map.faultLevel(Number(contNumber(tx, container, ContProp.REDUN_LVL)));
-  return tolerance < contNumber(tx, container, ContProp.REDUN_FAC) && next.failedDomainCount(level) > tolerance;
+  if (missing > tolerance) throw new DaosError('RF', `${missing} fault domains await a rebuild, and the container tolerates ${tolerance}`);
+}
+
+/** An earlier release left the report in place when targets entered service. */
+function reportOf(tx: RdbQueries, map: PoolMap, container: Uuid): ReportedTolerance | undefined {
+  const bytes = tx.lookup(contPath(container), ContKey.TOLERANCE);
+  const report = bytes && codec.decode(bytes);
+  if (!report) return undefined;
+  const hasGrown = map.targets.some(({ status, inOutVersion }) => status === ComponentStatus.UPIN && inOutVersion > report.mapVersion);
+  return hasGrown ? undefined : report;
 }
 
 /**

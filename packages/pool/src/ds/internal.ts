@@ -7,6 +7,7 @@ import { POOL_SYSTEM } from './system.js';
 
 export { deviceUnder, faultyDevicesOf } from './faults/faulty_devices.js';
 export { DISK_FULL } from './faults/target_report.js';
+export { isMissing } from './health/tolerance.js';
 export { ReplaceAction } from '../membership_rpc.js';
 export { dsPoolSvcMap, dsPoolSvcOmit, dsPoolSvcReplace } from './membership/client.js';
 export { checkHasPlaces } from './membership/map_plan.js';
