@@ -1,11 +1,10 @@
-import { ComponentStatus, DaosError, UUID_NIL, isDaosError, type Uuid } from '@daos/common';
+import { ComponentStatus, DaosError, isDaosError, type Uuid } from '@daos/common';
 import type { ShardShape } from '@daos/vos/internal';
 
-import { dcRsvcCall } from '../../dc/service_call.js';
-import { POOL_EXCLUDE_CORRUPT } from '../../membership_rpc.js';
 import type { PoolSystem } from '../system.js';
 import type { DataDevice } from './data_device.js';
 import { DeviceShards } from './device_shards.js';
+import { whyNeeded } from './needed_shards.js';
 import { onlyCopyMarks } from './only_copy.js';
 import { Successor, settleSuccessors } from './successors.js';
 
@@ -126,17 +125,13 @@ export class Replacement {
       );
     }
     if (!(await this.mayOldDeviceReturn(pool))) return;
-    try {
-      const body = { targets: [{ rank, targets }], losesNothing: false };
-      await dcRsvcCall(system.peer(pool), POOL_EXCLUDE_CORRUPT, UUID_NIL, body, { signal: system.stopping.signal });
-    } catch (error) {
-      if (!isDaosError(error, 'RF')) throw error;
-      throw refusal(
-        'RF',
-        `device ${oldDevice} is still readable, and ${error.detail} in pool ${pool}. To save them, pass its UUID as --new-uuid, and ` +
-          'run "dmg pool drain" for its targets. To lose them, remove the device and repeat this command',
-      );
-    }
+    const need = await whyNeeded(system, pool, targets);
+    if (need === undefined) return;
+    throw refusal(
+      'RF',
+      `device ${oldDevice} is still readable, and ${need} in pool ${pool}. To save them, pass its UUID as --new-uuid, and ` +
+        'run "dmg pool drain" for its targets. To lose them, remove the device and repeat this command',
+    );
   }
 
   private async mayOldDeviceReturn(pool: Uuid): Promise<boolean> {

@@ -2,6 +2,7 @@ import { ComponentStatus, DaosError } from '@daos/common';
 import { isExcluded, isInService, isReturning } from '@daos/common/internal';
 import { shellWord } from '@daos/gurt/internal';
 
+import { DamageState } from '../../scrub_rpc.js';
 import { rebuildIsStopped, type PoolHealth, type PoolProblem, type PoolRebuildStatus } from '../../types.js';
 import { deviceUnder, type FaultyDevice } from '../faults/faulty_devices.js';
 import { isOutAfterFailure, type RankReturn } from '../membership/return_plan.js';
@@ -136,8 +137,15 @@ export function neededDevices(
 }
 
 function excludedDevices(facts: HealthFacts): PoolProblem[] {
+  const mayBeNeeded =
+    faultyDevices(facts, true).length > 0 ||
+    facts.containers.some(({ unclean }) => unclean) ||
+    facts.damage?.objects.some(({ state }) => state === DamageState.LOST);
+  const outlook = mayBeNeeded
+    ? 'it may have the only intact copy of some data, so return it to service if it is readable'
+    : 'the pool does without it until dmg storage replace nvme';
   return faultyDevices(facts, false).map((device) => ({
-    text: `warning: ${faultOf(device)}; the pool does without it until dmg storage replace nvme`,
+    text: `warning: ${faultOf(device)}; ${outlook}`,
     command: listDevices(device.rank),
   }));
 }
