@@ -1,4 +1,4 @@
-import { DaosError, ObjectType, objectClassByName, objectIdEncode, type DerName, type ObjectId } from '@daos/common';
+import { DaosError, MapOp, ObjectType, objectClassByName, objectIdEncode, poolMapUpdate, type DerName, type ObjectId } from '@daos/common';
 
 import { dcObjListAll } from '../src/dc/index.js';
 import { ScriptedCont } from './fake/scripted_cont.js';
@@ -44,6 +44,16 @@ describe('all objects of a container', () => {
   it('are found without a rank whose disk fails, unless it has the only copies', async () => {
     expect(await listed(systemWithout(0, 1, [[oidOf(1, 'RP_2G1'), 0, 1]], 'NVME_IO'), 1000)).toEqual([1]);
     await expect(listed(systemWithout(0, 0, [], 'NVME_IO'), 1000)).rejects.toMatchObject({ der: 'NVME_IO' });
+  });
+
+  it.each([
+    ['replicas are all in the one remaining domain', [1, 2], 'RP_2G1'],
+    ['erasure-coded shards share the two remaining domains', [2], 'EC_2P1G1'],
+  ])('are not listed in part when a disk fails and their %s', async (_, gone, className) => {
+    const system = systemWithout(0, 1, [[oidOf(1, className), 0]], 'NVME_IO');
+    const ids = system.map.targets.filter(({ rank }) => gone.includes(rank)).map(({ id }) => id);
+    for (const op of [MapOp.EXCLUDE, MapOp.FINISH_REBUILD]) system.map = poolMapUpdate(system.map, op, ids).map;
+    await expect(listed(system, 1000)).rejects.toMatchObject({ der: 'NVME_IO' });
   });
 
   it('cannot be told when nobody else has them: the error names the rank, within the deadline', async () => {

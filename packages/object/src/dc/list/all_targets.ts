@@ -39,26 +39,32 @@ function targetAt(cont: DcCont, { rank, index }: PoolTarget): ShardTarget {
   };
 }
 
-/** Fault domains that cannot tell all that they should hold. As many as the container's redundancy factor are not missed. */
+/**
+ * Fault domains that cannot tell all that they should hold. As many as the container's redundancy factor are not missed, less those that
+ * have left the pool: their shards may have moved to a domain that has another one of the same object.
+ */
 class LostDomains {
   private readonly domains: readonly PoolDomain[];
   private readonly lost: Set<PoolDomain>;
+  private readonly dispensable: number;
 
-  constructor(private readonly cont: DcCont) {
+  constructor(cont: DcCont) {
     const { map } = cont.pool;
     this.domains = map.domainsOf(map.faultLevel(cont.redundancyLevel));
     this.lost = new Set(this.domains.filter((domain) => map.targetsOf(domain).some(({ status }) => (status & INCOMPLETE) !== 0)));
+    const present = this.domains.filter((domain) => this.lost.has(domain) || map.targetsOf(domain).some(isInService));
+    this.dispensable = cont.redundancyFactor - Math.max(0, map.space(cont.redundancyLevel).domainCount - present.length);
   }
 
   /** Whether a target is in such a domain, and others know all its objects. */
   covers(target: PoolTarget): boolean {
     const domain = this.domainOf(target);
-    return domain !== undefined && this.lost.has(domain) && this.lost.size <= this.cont.redundancyFactor;
+    return domain !== undefined && this.lost.has(domain) && this.lost.size <= this.dispensable;
   }
 
   /** Whether the replicas in all other domains would still do without one more. */
   get mayGrow(): boolean {
-    return this.lost.size < this.cont.redundancyFactor;
+    return this.lost.size < this.dispensable;
   }
 
   add(target: PoolTarget): void {
