@@ -124,6 +124,14 @@ describe('container service: properties', () => {
     expect(await fixture.prop(under, ContProp.REDUN_LVL)).toBe(2n);
   });
 
+  it('keeps the redundancy factor that the classes of the objects were chosen for', async () => {
+    const { under } = await alice.open(await alice.create('home'), RW);
+    const set = (value: bigint) => contSetProps(fixture.service, fixture.op(), under, [{ number: ContProp.REDUN_FAC, value }]);
+    await expect(set(1n)).rejects.toMatchObject({ der: 'NO_PERM' });
+    await set(0n);
+    expect(await fixture.prop(under, ContProp.REDUN_FAC)).toBe(0n);
+  });
+
   it('keeps the checksums that the data was stored with: changing them is DER_NO_PERM', async () => {
     const { under } = await alice.open(await alice.create('home'), RW);
     const changes = [

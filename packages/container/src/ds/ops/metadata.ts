@@ -85,13 +85,19 @@ export async function contSetPropsAsAdmin(
   await tellTargets(service, container, props);
 }
 
+/** They can be set only to the value that they have. */
+const PLACEMENT_PROPS = [
+  [ContProp.REDUN_FAC, 'rd_fac'],
+  [ContProp.REDUN_LVL, 'rd_lvl'],
+] as const;
+
 function setProps(service: ContService, tx: RdbTx, container: Uuid, props: readonly PropertyEntry[]): void {
   const status = props.find(({ number }) => number === ContProp.STATUS)?.value;
   if (typeof status === 'bigint') contCheckMayBeHealthy(tx, service.pool.map, container, status);
-  const level = props.find(({ number }) => number === ContProp.REDUN_LVL);
-  if (level && level.value !== contNumber(tx, container, ContProp.REDUN_LVL)) {
-    const remedy = 'create a container with that level and copy the data';
-    throw new DaosError('NO_PERM', `rd_lvl of container ${container} cannot be changed, because placement depends on it; ${remedy}`);
+  for (const [fixed, name] of PLACEMENT_PROPS) {
+    if (props.every(({ number, value }) => number !== fixed || value === contNumber(tx, container, fixed))) continue;
+    const remedy = 'create a container with that value and copy the data';
+    throw new DaosError('NO_PERM', `${name} of container ${container} cannot be changed, because placement depends on it; ${remedy}`);
   }
   const label = props.find(({ number }) => number === ContProp.LABEL);
   if (label) relabel(service, tx, container, String(label.value));
