@@ -273,7 +273,7 @@ it.each([
     'advises the same for lost data whose blocks cannot be read',
     () => Promise.reject(new DaosError('NVME_IO', 'short read')),
     /return any excluded rank first; then restore/,
-    'lost',
+    'lost' as const,
   ],
   [
     'does not advise to remove an object that the servers could not read',
