@@ -291,6 +291,11 @@ export interface ArrayReadOptions extends ArraySizeOptions {
   readonly onHoles?: () => void;
 }
 
+export interface ArrayResizeOptions extends OpOptions {
+  /** @internal Outside a transaction, each step is fenced as `TxOptions.session` says, and begins only after this has succeeded. */
+  readonly confirm?: (() => Promise<void> | undefined) | undefined;
+}
+
 /** One-dimensional array of fixed-size cells (daos_array_*), chunked over dkeys. Indices and counts in cells. */
 export interface ArrayObject extends AsyncDisposable {
   readonly oid: ObjectId;
@@ -308,9 +313,9 @@ export interface ArrayObject extends AsyncDisposable {
   /** Frees cells; the array ends behind the last one that is left. Outside of a transaction a range may have any length. */
   punch(ranges: readonly Recx[] | Recx, options?: OpOptions & { tx?: Tx }): Promise<void>;
   /** As `punch`, but the size stays: where the last cell is in the range, it becomes zero. */
-  clear(range: Recx, options?: OpOptions): Promise<void>;
+  clear(range: Recx, options?: ArrayResizeOptions): Promise<void>;
   /** Makes the array at least so long. Unlike `setSize` it cuts nothing off that others have written meanwhile. */
-  grow(size: bigint, options?: OpOptions): Promise<void>;
+  grow(size: bigint, options?: ArrayResizeOptions): Promise<void>;
   getSize(options?: ArraySizeOptions): Promise<bigint>;
   /** Size and highest epoch. `isWhole`: it is known to have no holes. */
   stat(options?: ArraySizeOptions): Promise<{ size: bigint; maxEpoch: Epoch; isWhole: boolean }>;
@@ -326,7 +331,7 @@ export interface ArrayObject extends AsyncDisposable {
    * undefined. Holes are whole chunks that were never written, or were cut off or cleared.
    */
   seek(what: 'data' | 'hole', from: bigint, options?: OpOptions & { tx?: Tx }): Promise<bigint | undefined>;
-  setSize(size: bigint, options?: OpOptions & { tx?: Tx }): Promise<void>;
+  setSize(size: bigint, options?: ArrayResizeOptions & { tx?: Tx }): Promise<void>;
   /** The handle for another process, which gives it to `Container.arrayFromGlobal`. */
   toGlobal(): Uint8Array;
   destroy(options?: OpOptions & { tx?: Tx }): Promise<void>;

@@ -113,4 +113,25 @@ time.sleep(3)
 tell(errors, [os.pread(fd, 9, 0).decode() for fd in theirs.values()], is_free(f'{other}/freed'))`);
     expect(results).toEqual([[...Array(6).fill('EIO'), 'EAGAIN', 4, 'EIO', 'EIO'], Array(9).fill('new'), false]);
   }, 180_000);
+
+  test('fences the calls that were in progress when a mount lost its locks', async () => {
+    const results = await run(`
+names = ['shortened', 'cleared', 'grown', 'log']
+for name in names: store(name, 'old data')
+mine = {name: os.open(name, os.O_RDWR | os.O_DIRECT | (os.O_APPEND if name == 'log' else 0)) for name in names}
+theirs = {name: os.open(f'{other}/{name}', os.O_RDWR) for name in names}
+for fd in mine.values(): fcntl.flock(fd, fcntl.LOCK_EX)
+for fd in theirs.values(): os.pread(fd, 9, 0)
+with contextlib.ExitStack() as resumes:
+    with paused(engine):
+        running = [in_thread(call) for call in [
+            lambda: os.ftruncate(mine['shortened'], 1), lambda: c('fallocate', mine['cleared'], 3, ctypes.c_long(0), ctypes.c_long(2)),
+            lambda: c('fallocate', mine['grown'], 0, ctypes.c_long(0), ctypes.c_long(99)), lambda: os.write(mine['log'], b'bad')]]
+        for thread, _ in running: blocked(thread.native_id)
+        time.sleep(0.5)
+        resumes.enter_context(paused(dfuse))
+    for fd in theirs.values(): fcntl.flock(fd, fcntl.LOCK_EX); os.ftruncate(fd, 0); os.pwrite(fd, b'new', 0); os.fsync(fd)
+tell([result() for _, result in running], [os.pread(fd, 9, 0).decode() for fd in theirs.values()])`);
+    expect(results).toEqual([Array(4).fill('EIO'), Array(4).fill('new')]);
+  }, 180_000);
 });

@@ -32,7 +32,7 @@ import { countStored, statArray, statOfGroups, type ArrayStat } from './array_st
 import { chunkIos, endOf, mayHaveGrown, recordsBelow, recordsOf, zeroHoles, type ArrayShape, type ChunkIo } from './array_chunks.js';
 import { integerKey } from '../keys.js';
 import { readOptions, sessionFlagsOf, writeOptions } from '../tx.js';
-import type { ArrayObject, ArrayReadOptions, ArraySizeOptions, OpOptions, Tx } from '../types.js';
+import type { ArrayObject, ArrayReadOptions, ArrayResizeOptions, ArraySizeOptions, OpOptions, Tx } from '../types.js';
 
 type ArrayOptions = OpOptions & { tx?: Tx };
 
@@ -192,16 +192,16 @@ export class ClientArray implements ArrayObject, ArrayShape {
     await punchRanges(this.dc, this, this.checkedRanges(ranges, undefined), change);
   }
 
-  async clear(range: Recx, options: OpOptions = {}): Promise<void> {
+  async clear(range: Recx, options: ArrayResizeOptions = {}): Promise<void> {
     this.dc.check(true);
     this.checkedRanges(range, undefined);
-    await clearRange(this.dc, this, range, changeOf(options));
+    await clearRange(this.dc, this, range, resizeOf(options));
   }
 
-  async grow(size: bigint, options: OpOptions = {}): Promise<void> {
+  async grow(size: bigint, options: ArrayResizeOptions = {}): Promise<void> {
     if (size < 0n) throw new DaosError('INVAL', `invalid array size ${size}`);
     this.dc.check(true);
-    if (size > (await this.getSize(options))) await growArray(this.dc, this, size, changeOf(options));
+    if (size > (await this.getSize(options))) await growArray(this.dc, this, size, resizeOf(options));
   }
 
   /** Index behind the last cell that was written. */
@@ -241,10 +241,10 @@ export class ClientArray implements ArrayObject, ArrayShape {
    * Cuts off what lies behind `size`, or extends the array by writing its last cell as zero, at once. Of more than 4096 chunks the last ones go
    * first. A given transaction does not see what it has written itself.
    */
-  async setSize(size: bigint, options: ArrayOptions = {}): Promise<void> {
+  async setSize(size: bigint, options: ArrayOptions & ArrayResizeOptions = {}): Promise<void> {
     if (size < 0n) throw new DaosError('INVAL', `invalid array size ${size}`);
     this.dc.check(true);
-    await (options.tx ? resizeArray : setArraySize)(this.dc, this, size, changeOf(options));
+    await (options.tx ? resizeArray : setArraySize)(this.dc, this, size, resizeOf(options));
   }
 
   async destroy(options: ArrayOptions = {}): Promise<void> {
@@ -290,6 +290,12 @@ function opOf({ signal, timeoutMs, tx }: ArrayOptions, at?: Tx): ObjOptions {
 
 function changeOf({ signal, timeoutMs, tx }: ArrayOptions): ObjOptions {
   return writeOptions(tx, { signal, timeoutMs } as OpOptions);
+}
+
+function resizeOf(options: ArrayOptions & ArrayResizeOptions): ObjOptions {
+  const { confirm } = options;
+  if (!confirm) return changeOf(options);
+  return { confirm, inSession: () => undefined, sessionFlags: sessionFlagsOf({ session: 'fenced' }), ...changeOf(options) };
 }
 
 /** DER_INVAL when the id's type is not an array type. */

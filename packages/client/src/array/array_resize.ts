@@ -36,7 +36,10 @@ export async function setArraySize(dc: DcObject, shape: ArrayShape, size: bigint
       options,
     );
     const removed = surplus;
-    await forEachBounded(removed.length, (i) => removeChunk(dc, shape, removed[i] as bigint, options));
+    await forEachBounded(removed.length, async (i) => {
+      await options.confirm?.();
+      await removeChunk(dc, shape, removed[i] as bigint, options);
+    });
   } while (surplus.length > 0);
 }
 

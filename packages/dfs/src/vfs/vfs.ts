@@ -272,10 +272,11 @@ export class Vfs {
     const { node, generation: signal } = file;
     const { store } = this.options;
     await this.context.fence(node);
-    await this.data.modify(node, 'fallocate', signal, async () => {
+    await this.data.modify(node, 'fallocate', signal, async (confirm) => {
+      const options = { confirm, ...(signal && { signal }) };
       await reach(store, node.inode, offset + length);
-      if (how.clears) await store.array(node.inode).clear({ idx: offset, nr: length }, signal && { signal });
-      if (!how.keepsSize) await store.array(node.inode).grow(offset + length, signal && { signal });
+      if (how.clears) await store.array(node.inode).clear({ idx: offset, nr: length }, options);
+      if (!how.keepsSize) await store.array(node.inode).grow(offset + length, options);
     });
   }
 

@@ -222,8 +222,8 @@ export class SimStore implements VfsStore, SessionTransport {
     return this.writeAt(inode, Buffer.from(data), undefined);
   }
 
-  setSize({ oid }: Inode, size: bigint) {
-    return this.put({ writes: [{ oid }], reads: [], fence: undefined, space: 'none' }, () =>
+  setSize({ oid }: Inode, size: bigint, _signal?: AbortSignal, confirm?: unknown) {
+    return this.put({ writes: [{ oid }], reads: [], fence: confirm ? 'fenced' : undefined, space: 'none' }, () =>
       this.container.object(oid).resize(Number(size), this.container.nextEpoch()),
     );
   }

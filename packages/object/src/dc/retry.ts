@@ -25,6 +25,8 @@ export interface ObjOptions {
   readonly inSession?: ((epoch: Epoch) => void) | undefined;
   /** With `inSession`: `ObjFlag.LEASED` and `ObjFlag.GRANTED`. */
   readonly sessionFlags?: number | undefined;
+  /** Precedes each commit of `dcTxRun`, which fails with its error. A commit that begins later would pass the fence of a new session. */
+  readonly confirm?: (() => Promise<void> | undefined) | undefined;
   /** Of reads: see `ObjFlag.UNLESS_PUNCHED`. */
   readonly unlessPunched?: boolean | undefined;
 }

@@ -131,7 +131,9 @@ export class Streams {
     try {
       await before;
       const write = async (): Promise<{ offset: bigint; epoch: Epoch }> =>
-        offset === undefined ? store.append(node.inode, data) : { offset, epoch: await store.write(node.inode, data, offset) };
+        offset === undefined
+          ? store.append(node.inode, data, () => this.context.fence(node))
+          : { offset, epoch: await store.write(node.inode, data, offset) };
       const written = await this.fenced(piece, write);
       cache.grown(node, written.offset + BigInt(data.length), data.length);
       cache.stored(node, written.epoch);
@@ -274,7 +276,7 @@ export class Streams {
   }
 
   /** Repeats a write that a target has fenced, unless the file's locks are lost or its generation has ended. */
-  private async fenced<T>({ node, generation }: Piece, write: () => Promise<T>): Promise<T> {
+  async fenced<T>({ node, generation }: Pick<Piece, 'node' | 'generation'>, write: () => Promise<T>): Promise<T> {
     const { context } = this;
     for (let attempts = 1; ; attempts++) {
       const confirming = context.fence(node);

@@ -9,6 +9,7 @@ import type { Context } from '../context.js';
 import { requireCurrent, type Generation } from '../generations.js';
 import { PIECE_BYTES } from '../journal/streams.js';
 import { mayRaiseBound, reach } from '../store/reach.js';
+import type { Confirm } from '../store/store.js';
 import type { Maybe, OpenMode, WriteMode } from '../types.js';
 import { waitFor, type View } from '../view.js';
 
@@ -110,17 +111,19 @@ export class Data {
       return () => isBuffered;
     });
     return andThen(buffering, (isBuffered) =>
-      isBuffered ? undefined : this.modify(node, 'truncate', generation, () => context.store.setSize(node.inode, size, generation)),
+      isBuffered
+        ? undefined
+        : this.modify(node, 'truncate', generation, (confirm) => context.store.setSize(node.inode, size, generation, confirm)),
     );
   }
 
   /** Runs a modification of the object after everything buffered, and forgets what was known of its content. `run` has to stop with the generation. */
-  modify(node: Node, syscall: string, generation: Generation, run: () => Promise<void>): Promise<void> {
+  modify(node: Node, syscall: string, generation: Generation, run: (confirm: Confirm) => Promise<void>): Promise<void> {
     return dfsCall(syscall, node.path, async () => {
       await Promise.all([this.flush(node), this.context.journal.preceding()]);
       requireCurrent(generation, syscall, node);
       try {
-        await run();
+        await this.context.streams.fenced({ node, generation }, () => run(() => this.context.fence(node)));
       } catch (error) {
         requireCurrent(generation, syscall, node);
         throw error;

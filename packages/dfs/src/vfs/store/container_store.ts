@@ -19,7 +19,16 @@ import { Fields, lookUp } from '../../namespace/lookup.js';
 import { NO_CONTENT } from '../cache/node.js';
 import { CommitWriter } from './commit_writer.js';
 import { reach } from './reach.js';
-import { EAGER_XATTRS, fileContent, type Commit, type Committed, type Content, type EntryName, type ReadEntry } from './store.js';
+import {
+  EAGER_XATTRS,
+  fileContent,
+  type Commit,
+  type Committed,
+  type Confirm,
+  type Content,
+  type EntryName,
+  type ReadEntry,
+} from './store.js';
 import type { VfsStore } from './store.js';
 
 const PAGE_NAMES = 512;
@@ -168,7 +177,7 @@ export class ContainerStore implements VfsStore {
     return last;
   }
 
-  async append(inode: Inode, data: Uint8Array): Promise<{ offset: bigint; epoch: Epoch }> {
+  async append(inode: Inode, data: Uint8Array, confirm?: Confirm): Promise<{ offset: bigint; epoch: Epoch }> {
     const array = this.array(inode);
     const checkGeneration = this.fs.generationCheck();
     const { tx, offset } = await this.fs.container.runTx(
@@ -176,6 +185,7 @@ export class ContainerStore implements VfsStore {
         const idx = await array.getSize({ tx: own });
         await reach(this, inode, idx + BigInt(data.length));
         await array.write({ idx, nr: BigInt(data.length) }, data, { tx: own });
+        await confirm?.();
         checkGeneration();
         return { tx: own, offset: idx };
       },
@@ -184,15 +194,19 @@ export class ContainerStore implements VfsStore {
     return { offset, epoch: tx.epoch };
   }
 
-  async setSize(inode: Inode, size: bigint, signal?: AbortSignal): Promise<void> {
+  async setSize(inode: Inode, size: bigint, signal?: AbortSignal, confirm?: Confirm): Promise<void> {
     const options = signal && { signal };
     const array = this.array(inode);
     await reach(this, inode, size);
-    if (size > 0n || (await array.getSize()) > 0n) return array.setSize(size, options);
+    if (size > 0n || (await array.getSize()) > 0n) return array.setSize(size, { ...options, confirm });
     // Truncating an empty file changes nothing, but has to set its mtime.
-    await this.fs.container.runTx(async (tx) => {
-      await ((await array.getSize({ tx })) === 0n ? array.punch({ idx: 0n, nr: 1n }, { tx }) : array.setSize(0n, { tx }));
-    }, options);
+    await this.fs.container.runTx(
+      async (tx) => {
+        await ((await array.getSize({ tx })) === 0n ? array.punch({ idx: 0n, nr: 1n }, { tx }) : array.setSize(0n, { tx }));
+        await confirm?.();
+      },
+      { ...options, ...(confirm && { session: 'fenced' }) },
+    );
   }
 }
 

@@ -159,6 +159,10 @@ export interface VfsStore {
    */
   commit(commit: Commit): Promise<Committed>;
   write(inode: Inode, data: Uint8Array, offset: bigint, how?: Pick<Commit, 'isLeased' | 'isGranted'>): Promise<Epoch>;
-  append(inode: Inode, data: Uint8Array): Promise<{ readonly offset: bigint; readonly epoch: Epoch }>;
-  setSize(inode: Inode, size: bigint, signal?: AbortSignal): Promise<void>;
+  append(inode: Inode, data: Uint8Array, confirm?: Confirm): Promise<{ readonly offset: bigint; readonly epoch: Epoch }>;
+  /** With `confirm` it is fenced, as a write is. */
+  setSize(inode: Inode, size: bigint, signal?: AbortSignal, confirm?: Confirm): Promise<void>;
 }
+
+/** Fails if the locks of a file are lost. A modification of several RPCs calls it before each commit. */
+export type Confirm = () => Promise<void> | undefined;

@@ -4,7 +4,7 @@ import type { DcCont } from '@daos/container/dc';
 import { OPERATION_TIMEOUT_MS, type ObjOptions } from '../retry.js';
 import { DcTx, type TxOptions } from './tx.js';
 
-export interface TxRunOptions extends TxOptions, Pick<ObjOptions, 'signal' | 'timeoutMs'> {}
+export interface TxRunOptions extends TxOptions, Pick<ObjOptions, 'signal' | 'timeoutMs' | 'confirm'> {}
 
 /**
  * Runs `body` in a transaction and commits that; again from the start when somebody else was faster, until the deadline. When `body` throws,
@@ -18,6 +18,7 @@ export async function dcTxRun<T>(cont: DcCont, body: (tx: DcTx) => Promise<T>, o
     for (let tries = 1; ; tries++) {
       try {
         const result = await body(tx);
+        if (options.confirm) await options.confirm();
         // the function may have ended it, or gone on after it had failed
         if (tx.state !== 'committed' && tx.state !== 'aborted') await tx.commit({ timeoutMs, signal });
         return result;
