@@ -406,14 +406,23 @@ export class ContService implements PoolServiceExtension {
     for (let at = 0; at < handles.length; at += HANDLES_PER_TX) {
       if (at > 0) await tx.commit();
       const some = handles.slice(at, at + HANDLES_PER_TX);
-      await this.host.revoke(
-        this.ranks(),
-        this.pool.uuid,
+      await this.revoke(
         some.map(({ uuid }) => uuid),
         options,
       );
       this.removeHandles(tx, some, at + HANDLES_PER_TX < handles.length ? new Set() : counted);
     }
+  }
+
+  /** An excluded rank would bring an evicted handle back into service. It may be silent for good, so it is not waited for. */
+  private async revoke(handles: readonly Uuid[], options: RevokeOptions | undefined): Promise<void> {
+    const { pool, host } = this;
+    const serving = this.ranks();
+    const excluded = options?.isVoluntary ? [] : pool.map.ranks().filter((rank) => !serving.includes(rank) && pool.host.isMember(rank));
+    await Promise.all([
+      host.revoke(serving, pool.uuid, handles, options),
+      host.revoke(excluded, pool.uuid, handles, { isVoluntary: true }),
+    ]);
   }
 
   private removeHandles(tx: RdbTx, handles: readonly StoredHandle[], counted: ReadonlySet<Uuid>): void {
