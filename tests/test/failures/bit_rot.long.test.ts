@@ -229,6 +229,25 @@ describe('bit rot', () => {
     await dmg('pool set-prop tank scrub:timed');
   });
 
+  it('in the log of a replica has its shard rebuilt after a crash, and loses no acknowledged write', async () => {
+    await dmg('pool set-prop tank checkpoint:disabled');
+    const kv = await (await pool.contOpen('safe', { mode: 'rw' })).kvCreate({ class: 'RP_3G1' });
+    for (let i = 0; i < KEYS; i++) await kv.put(`logged-${i + 100}`, `value ${i} of logged`);
+    const before = logged('it was rebuilt');
+    await daos.close();
+    await temp.system.killAll();
+    const log = ['log.0', 'log.1'].map((name) => join(shardOf(1), name)).find((path) => holds(path, 'value 30 of logged'))!;
+    flip(log, 'value 30 of logged', 1);
+    await temp.system.start();
+    await connect();
+    const again = (await pool.contOpen('safe')).kvOpen(kv.oid, { mode: 'ro' });
+    expect(await unreadable(again, 'logged')).toEqual([]);
+    await until(() => logged('it was rebuilt') > before, 600);
+    expect(await (await pool.contOpen('safe')).objOpen(kv.oid, { mode: 'ro' }).inspect(undefined)).toMatchObject({ state: 'sound' });
+    await dmg('pool set-prop tank checkpoint:timed');
+    expect(await temp.daos(['container', 'destroy', '--force', 'tank', 'home'])).toMatchObject({ code: 0 });
+  });
+
   it('beyond correction has a replicated shard rebuilt when it is found at a start, and keeps unreplicated objects', async () => {
     // Otherwise the start would create it, while the corrupt target is being excluded.
     await pool.contCreate({ label: 'home' });

@@ -94,6 +94,7 @@ export async function vosPoolUpgradeLayout(dir: string, signal?: AbortSignal): P
 /**
  * Restores a corrupt index from its checksums, and returns the number of corrected records. Needs disk space for a copy of the index.
  * DER_CSUM when a record has more than one flipped bit, DER_BUSY while the shard is open, DER_NOSPACE, DER_CANCELED: nothing is changed.
+ * DER_CSUM too when the log is corrupt.
  */
 export async function vosPoolRepair(dir: string, signal?: AbortSignal): Promise<number> {
   checkClosed(dir);

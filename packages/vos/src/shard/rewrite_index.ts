@@ -5,6 +5,7 @@ import { DaosError, isDaosError, lmdbError } from '@daos/common';
 
 import { copyCorrected, copyWithChecksums } from '../umem/integrity/index_copy.js';
 import { openLmdb, type LmdbStore } from '../umem/lmdb_store.js';
+import { umemFilesCheckLog, type LmdbUmemPaths } from '../umem/umem_files.js';
 import { lockShard } from './shard_lock.js';
 import { LAYOUT_VERSION, LayoutVersion, superblockRead, superblockWrite, syncPath, type Superblock } from './superblock.js';
 
@@ -40,11 +41,13 @@ export function upgradeLayout(paths: IndexPaths, signal?: AbortSignal): Promise<
 }
 
 /** Corrects the index of a closed shard; see `copyCorrected`. DER_BUSY, DER_NOSPACE, DER_CANCELED, DER_NOTSUPPORTED without checksums. */
-export function repairIndex(paths: IndexPaths, signal?: AbortSignal): Promise<number> {
+export function repairIndex(paths: IndexPaths & LmdbUmemPaths, signal?: AbortSignal): Promise<number> {
   return exclusively(paths, async (superblock) => {
     if (superblock.layoutVersion < LayoutVersion.CHECKSUMS) throw new DaosError('NOTSUPPORTED', `${paths.index} has no checksums`);
     const corrected = await writeCopy(paths.index, repairedPath(paths), superblock, (from, to) => copyCorrected(from, to, signal));
     await replaceIndex(repairedPath(paths), paths.index);
+    // The log cannot be corrected, and only the corrected index says where it begins.
+    await umemFilesCheckLog(paths, superblock.scmBytes, { hasChecksums: true });
     return corrected;
   });
 }

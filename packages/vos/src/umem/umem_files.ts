@@ -7,7 +7,7 @@ import { LeveledStore } from './levels/leveled_store.js';
 import { openLmdb, type LmdbStore } from './lmdb_store.js';
 import { BUFFERED_LOG_FILES, NODE_LOG_FILES, type LogFile, type LogFiles } from './log/log_files.js';
 import { positionReplace } from './log/log_position.js';
-import { checkRecovery, recover, type Recovered } from './log/recovery.js';
+import { checkLog, checkRecovery, recover, type Recovered } from './log/recovery.js';
 import { Wal } from './log/wal.js';
 import { Compactor } from './space/compactor.js';
 import { Room, type RoomReserve } from './space/room.js';
@@ -85,12 +85,21 @@ export async function umemFilesOpen<T>(
 }
 
 /** Throws what recovery would throw about `options.dataFile`. */
-export async function umemFilesCheckData(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions): Promise<void> {
+export function umemFilesCheckData(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions): Promise<void> {
+  return inspect(paths, usableBytes, options, (store, logs) => checkRecovery(store, logs, options.dataFile));
+}
+
+/** See `checkLog`. */
+export function umemFilesCheckLog(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions): Promise<void> {
+  return inspect(paths, usableBytes, options, checkLog);
+}
+
+async function inspect(paths: LmdbUmemPaths, usableBytes: number, options: UmemOptions, check: typeof checkLog): Promise<void> {
   const { store } = storeOf(paths.index, usableBytes, options);
   const logs: LogFile[] = [];
   try {
     for (const path of paths.logs) logs.push(await logFilesOf(options).open(path));
-    await checkRecovery(store, logs as [LogFile, LogFile], options.dataFile);
+    await check(store, logs as [LogFile, LogFile]);
   } catch (error) {
     throw umemError(error, paths.index);
   } finally {

@@ -1,11 +1,21 @@
 import type { LogFile } from './log_files.js';
-import { RECORD_HEADER_BYTES, SECTOR_BYTES, recordDecode, recordExtent, type LogRecord, type RecordPlace } from './log_record.js';
-import { sequenceAfter } from './sequence.js';
+import {
+  RECORD_HEADER_BYTES,
+  SECTOR_BYTES,
+  recordDecode,
+  recordExtent,
+  sequenceIn,
+  type LogRecord,
+  type RecordPlace,
+} from './log_record.js';
+import { sequenceAfter, sequenceDistance } from './sequence.js';
 
 /** Of a log file, so much is in memory at a time; more only for a record that is larger. */
 const WINDOW_BYTES = 1024 * 1024;
 /** Most logs are empty: the window begins so small, and doubles. */
 const WINDOW_BYTES_FIRST = 16 * 1024;
+/** How far behind damage the next record is looked for: twice the size at which a batch is written. */
+const DAMAGE_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
  * The intact records of a generation from `sequence` on, in order; none when the file holds another generation. A
@@ -22,6 +32,22 @@ export async function* readRecords(file: LogFile, { generation, sequence }: Reco
     yield record;
     at += bytes;
   }
+}
+
+/** Whether an intact record of a generation, from byte `from` on, says that the record `sequence` was durable. */
+export async function isKnownDurable(file: LogFile, from: number, { generation, sequence }: RecordPlace): Promise<boolean> {
+  const window = new Window(file, await file.size());
+  for (let at = from, limit = from + DAMAGE_BYTES_MAX; at <= limit;) {
+    const header = await window.read(at, RECORD_HEADER_BYTES);
+    if (!header) break;
+    const bytes = recordExtent(header, { generation, sequence: sequenceIn(header) });
+    const whole = bytes === undefined ? undefined : await window.read(at, bytes);
+    const record = whole && recordDecode(whole);
+    if (record?.durable !== undefined && sequenceDistance(sequence, record.durable) >= 0) return true;
+    at += record?.bytes ?? SECTOR_BYTES;
+    if (record) limit = at + DAMAGE_BYTES_MAX;
+  }
+  return false;
 }
 
 class Window {

@@ -105,6 +105,11 @@ export function recordExtent(header: Buffer, { generation, sequence }: RecordPla
   return recordBytes(header.readUInt32LE(20), header.readUInt32LE(24));
 }
 
+/** The sequence number that a header would have, if it is one of version 2 or later. */
+export function sequenceIn(header: Buffer): number {
+  return header.readUInt32LE(12);
+}
+
 /** The record that fills `bytes` (see `recordExtent`); undefined when it is not whole. */
 export function recordDecode(bytes: Buffer): LogRecord | undefined {
   if (bytes.readUInt32LE(0) === MAGIC_V1) {

@@ -10,7 +10,7 @@ import type { LmdbStore } from '../lmdb_store.js';
 import { replayOps } from './log_buffer.js';
 import type { LogFile } from './log_files.js';
 import { positionRead, positionReplace, type LogPosition } from './log_position.js';
-import { readRecords } from './log_reader.js';
+import { isKnownDurable, readRecords } from './log_reader.js';
 import type { DataSum, LogRecord } from './log_record.js';
 import { Overlay } from '../overlay.js';
 import { sequenceAfter, sequenceDistance } from './sequence.js';
@@ -83,6 +83,12 @@ export async function checkRecovery(
   dataFile: UmemDataFile | undefined,
 ): Promise<void> {
   await scanLog(store, files, positionRead(store), dataFile);
+}
+
+/** DER_CSUM if the log lacks a record that was durable. Changes nothing. */
+export async function checkLog(store: LmdbStore, files: readonly [LogFile, LogFile]): Promise<void> {
+  const records = recordsFrom(files, positionRead(store));
+  while (!(await records.next()).done);
 }
 
 async function scanLog(
@@ -235,13 +241,27 @@ async function* firstRecords(files: readonly [LogFile, LogFile], begin: LogPosit
   throw new DaosError('NVME_IO', 'the log changed between two reads');
 }
 
-/** Intact records from a position on; a checkpoint that was under way had moved on to the next generation. */
+/**
+ * Intact records from a position on; a checkpoint that was under way had moved on to the next generation. They end at a torn record, or
+ * with DER_CSUM at one that a later record knows to have been durable.
+ */
 async function* recordsFrom(files: readonly [LogFile, LogFile], begin: LogPosition): AsyncGenerator<LogRecord> {
   let { sequence } = begin;
-  for (const generation of [begin.generation, sequenceAfter(begin.generation, 1)]) {
-    for await (const record of readRecords(files[(generation % 2) as 0 | 1], { generation, sequence })) {
+  const parts = [begin.generation, sequenceAfter(begin.generation, 1)].map((generation) => ({
+    generation,
+    file: files[(generation % 2) as 0 | 1],
+    intactBytes: 0,
+  }));
+  for (const part of parts) {
+    for await (const record of readRecords(part.file, { generation: part.generation, sequence })) {
       yield record;
       sequence = sequenceAfter(sequence, 1);
+      part.intactBytes += record.bytes;
     }
+  }
+  for (const { file, generation, intactBytes } of parts) {
+    if (!(await isKnownDurable(file, intactBytes, { generation, sequence }))) continue;
+    const ends = parts.map((part) => `log.${part.generation % 2} to ${part.intactBytes}`).join(' and ');
+    throw new DaosError('CSUM', `the log is corrupt at record ${sequence}; truncating ${ends} bytes gives up the writes from there on`);
   }
 }

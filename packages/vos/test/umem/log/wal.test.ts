@@ -1,8 +1,11 @@
 import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
-import { mkdtemp, open, readFile, rm } from 'node:fs/promises';
+import { mkdtemp, open, readFile, rm, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
+import type { Uuid } from '@daos/common';
+
+import { vosPoolOpen, vosPoolRepair } from '../../../src/shard/open_shards.js';
 import { LogBuffer, replayOps } from '../../../src/umem/log/log_buffer.js';
 import { IndexKey } from '../../../src/layout/index_key.js';
 import { NODE_LOG_FILES } from '../../../src/umem/log/log_files.js';
@@ -128,29 +131,47 @@ describe('the log', () => {
 });
 
 describe('a pool whose log is damaged at some place', () => {
-  it('opens with the updates before it, none half there', async () => {
-    for (let at = 0; at < 8; at++) {
-      const test = await TestPool.create({ nvmeBytes: 0 });
-      try {
-        const { uuid } = await test.newContainer();
-        const object = new TestObject(test.pool.containerOpen(uuid));
-        for (let i = 1; i <= 8; i++) await object.updateSingle(BigInt(i), bytes('d'), bytes('a'), `value ${i}`);
-        await test.crash(async (copy) => {
-          const log = await Promise.all(
-            ['log.0', 'log.1'].map(async (name) => ({ name, text: await readFile(join(copy, name), 'latin1') })),
-          );
-          const used = log.find(({ text }) => text.includes('value 8'))?.name ?? '';
-          const file = await open(join(copy, used), 'r+');
-          // the container's record, then one per update, a sector each
-          await file.write(Buffer.from('?'), 0, 1, (1 + at) * 512 + 40);
-          await file.close();
-        });
-        const again = new TestObject(test.pool.containerOpen(uuid));
-        expect(await again.fetchSingle(100n, bytes('d'), bytes('a'))).toBe(at === 0 ? '' : `value ${at}`);
-        await again.updateSingle(200n, bytes('d'), bytes('a'), 'goes on');
-      } finally {
-        await test.destroy();
-      }
+  const UPDATES = 8;
+  /** The magic number, the sequence number, the length, and the modifications. */
+  const FIELDS = [0, 12, 21, 40];
+
+  /** Damages the record of one update, and calls `meanwhile` before the pool is opened again. Returns the value that it has then. */
+  async function valueAfter(update: number, field: number, meanwhile: (copy: string, uuid: Uuid) => Promise<void>): Promise<unknown> {
+    const test = await TestPool.create({ nvmeBytes: 0 });
+    try {
+      const { uuid } = await test.newContainer();
+      const object = new TestObject(test.pool.containerOpen(uuid));
+      for (let i = 1; i <= UPDATES; i++) await object.updateSingle(BigInt(i), bytes('d'), bytes('a'), `value ${i}`);
+      const pool = test.pool.uuid;
+      await test.crash(async (copy) => {
+        const log = await Promise.all(['log.0', 'log.1'].map(async (name) => ({ name, text: await readFile(join(copy, name), 'latin1') })));
+        const used = log.find(({ text }) => text.includes(`value ${UPDATES}`))?.name ?? '';
+        const file = await open(join(copy, used), 'r+');
+        // the container's record, then one per update, a sector each
+        await file.write(Buffer.from('?'), 0, 1, update * 512 + field);
+        await file.close();
+        await meanwhile(copy, pool);
+      });
+      const again = new TestObject(test.pool.containerOpen(uuid));
+      const value = await again.fetchSingle(100n, bytes('d'), bytes('a'));
+      await again.updateSingle(200n, bytes('d'), bytes('a'), 'goes on');
+      return value;
+    } finally {
+      await test.destroy();
     }
+  }
+
+  it('opens with the updates before its last record, which may be torn', async () => {
+    expect(await valueAfter(UPDATES, 40, () => Promise.resolve())).toBe(`value ${UPDATES - 1}`);
+  });
+
+  it.each([1, 2, 3, 4, 5, 6, 7])('is refused if update %i is durable, until the log is truncated as the error says', async (update) => {
+    const value = await valueAfter(update, FIELDS[update % FIELDS.length]!, async (copy, uuid) => {
+      await expect(vosPoolRepair(copy)).rejects.toMatchObject({ der: 'CSUM' });
+      const refusal = await vosPoolOpen({ dir: copy, uuid }).then((pool) => pool.close(), String);
+      expect(refusal).toMatch(/DER_CSUM.*the log is corrupt/);
+      for (const [, name, size] of String(refusal).matchAll(/(log\.\d) to (\d+)/g)) await truncate(join(copy, name!), Number(size));
+    });
+    expect(value).toBe(update === 1 ? '' : `value ${update - 1}`);
   });
 });
