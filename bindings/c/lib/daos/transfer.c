@@ -12,6 +12,31 @@ deliver_sum(void *total, const void *data, size_t size)
 	return 0;
 }
 
+/* The pieces of a single range report on all of it. It ends where the first piece found the end, although the file may have grown since. */
+static int
+deliver_extreme(daos_size_t *total, daos_size_t value, bool is_minimum)
+{
+	daos_size_t known = __atomic_load_n(total, __ATOMIC_RELAXED);
+
+	while (is_minimum ? value < known : value > known) {
+		if (__atomic_compare_exchange_n(total, &known, value, false, __ATOMIC_RELAXED, __ATOMIC_RELAXED))
+			break;
+	}
+	return 0;
+}
+
+static int
+deliver_minimum(void *total, const void *data, size_t size)
+{
+	return deliver_extreme(total, *(const daos_size_t *)data, true);
+}
+
+static int
+deliver_maximum(void *total, const void *data, size_t size)
+{
+	return deliver_extreme(total, *(const daos_size_t *)data, false);
+}
+
 /* -1 for malformed ranges. */
 static int64_t
 cells_of(const struct daos_transfer *transfer)
@@ -37,7 +62,7 @@ data_of(const struct daos_transfer *transfer, size_t skip, size_t size)
 }
 
 static void
-submit_piece(const struct daos_transfer *transfer, struct daos_op *op, uint64_t first, uint64_t cells, uint64_t cell_size)
+submit_piece(const struct daos_transfer *transfer, struct daos_op *op, uint64_t first, uint64_t cells, uint64_t cell_size, bool is_cut_range)
 {
 	struct daos_call call = {.opcode = transfer->opcode};
 
@@ -47,8 +72,8 @@ submit_piece(const struct daos_transfer *transfer, struct daos_op *op, uint64_t 
 	daos_call_number(&call, first);
 	daos_call_number(&call, cells);
 	daos_call_add(&call, data_of(transfer, first * cell_size, cells * cell_size));
-	daos_call_result(&call, transfer->cells_read, sizeof(daos_size_t), deliver_sum, ARG_OPTIONAL);
-	daos_call_result(&call, transfer->cells_short, sizeof(daos_size_t), deliver_sum, ARG_OPTIONAL);
+	daos_call_result(&call, transfer->cells_read, sizeof(daos_size_t), is_cut_range ? deliver_minimum : deliver_sum, ARG_OPTIONAL);
+	daos_call_result(&call, transfer->cells_short, sizeof(daos_size_t), is_cut_range ? deliver_maximum : deliver_sum, ARG_OPTIONAL);
 	daos_channel_submit(&call, op);
 }
 
@@ -72,16 +97,22 @@ daos_transfer_run(const struct daos_transfer *transfer, daos_event_t *ev)
 		daos_unlock();
 		return daos_op_end(op);
 	}
+
+	int64_t piece_cells  = MAX(piece / cell_size, 1);
+	bool    is_cut_range = transfer->range_count == 1 && cells > piece_cells;
+
 	if (transfer->cells_read != NULL)
-		*transfer->cells_read = 0;
+		*transfer->cells_read = is_cut_range ? cells : 0;
 	if (transfer->cells_short != NULL)
 		*transfer->cells_short = 0;
 	if (transfer->mode & ARG_OUT)
 		transfer->sgl->sg_nr_out = transfer->sgl->sg_nr;
 	do {
-		int64_t count = MIN(cells - first, MAX(piece / cell_size, 1));
+		/* Cuts at multiples of the piece's size leave each chunk in one piece, if its size divides that. */
+		int64_t within = is_cut_range ? (transfer->ranges->rg_idx + first) % piece_cells : 0;
+		int64_t count  = MIN(cells - first, piece_cells - within);
 
-		submit_piece(transfer, op, first, count, cell_size);
+		submit_piece(transfer, op, first, count, cell_size, is_cut_range);
 		first += count;
 	} while (first < cells);
 	return daos_op_end(op);

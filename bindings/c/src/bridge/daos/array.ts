@@ -29,13 +29,12 @@ export const ARRAY_HANDLERS: Handlers<typeof ARRAY> = {
   daos_array_destroy: ({ oh, th }, frame) => oh.destroy(modifying(th, frame)),
 
   async daos_array_read(args) {
-    const { oh, th, cells, data, cellsRead, cellsShort } = args;
+    const { oh, th, cells, data } = args;
     const { bytesRead } = await oh.read(rangesOf(args), data.bytes, inTx(th));
     data.commit();
     // Only a byte array tells its end from a hole.
     const count = objectIdType(oh.oid) === ObjectType.ARRAY_BYTE ? BigInt(bytesRead / oh.cellSize) : cells;
-    cellsRead.set(count);
-    cellsShort.set(cells - count);
+    reportRead(args, count);
   },
 
   daos_array_write: (args, frame) => args.oh.write(rangesOf(args), args.data.bytes, modifying(args.th, frame)),
@@ -53,6 +52,14 @@ export const ARRAY_HANDLERS: Handlers<typeof ARRAY> = {
     cell_size.set(oh.cellSize);
   },
 };
+
+/** Sets the results of a piece that has read `count` cells. Those of a single range describe all of it, as far as this piece can tell. */
+export function reportRead({ ranges, first, cells, cellsRead, cellsShort }: Arguments<typeof piece>, count: bigint): void {
+  const whole = ranges.length === 1 ? ranges[0]?.nr : undefined;
+  const read = whole === undefined ? count : count < cells ? first + count : whole;
+  cellsRead.set(read);
+  cellsShort.set((whole ?? cells) - read);
+}
 
 /** The parts of a transfer's ranges that one piece covers. */
 export function rangesOf({ ranges, first, cells }: Arguments<typeof piece>): Recx[] {

@@ -9,7 +9,7 @@ import type { Arguments, Handlers } from '../../api/table.js';
 import { DAOS_FS } from '../../api/types/daos_fs.js';
 import { structBytes } from '../../wire/struct.js';
 import { oidBytes } from '../../wire/values.js';
-import { rangesOf } from '../daos/array.js';
+import { rangesOf, reportRead } from '../daos/array.js';
 import {
   changeOwner,
   getXattr,
@@ -101,11 +101,11 @@ export const ENTRY_HANDLERS: Handlers<typeof DFS_ENTRY> = {
   dfs_obj_set_chunk_size: ({ obj, size }) => obj.handle.changeAttributes({ chunkSize: size }),
 
   async dfs_readx(args) {
-    const { obj, ranges, data, cellsRead } = args;
+    const { obj, ranges, data } = args;
     const length = await asFile(obj.handle).readx(data.bytes, fileRangesOf(args));
     // The caller's bytes have come along only if there are several ranges.
     data.commit(ranges.length > 1 ? data.capacity : length);
-    cellsRead.set(length);
+    reportRead(args, BigInt(length));
   },
 
   dfs_writex: (args, { session: { signal } }) => asFile(args.obj.handle).writex(args.data.bytes, fileRangesOf(args), { signal }),
