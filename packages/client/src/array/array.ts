@@ -295,7 +295,7 @@ function changeOf({ signal, timeoutMs, tx }: ArrayOptions): ObjOptions {
 function resizeOf(options: ArrayOptions & ArrayResizeOptions): ObjOptions {
   const { confirm } = options;
   if (!confirm) return changeOf(options);
-  return { confirm, inSession: () => undefined, sessionFlags: sessionFlagsOf({ session: 'fenced' }), ...changeOf(options) };
+  return { confirm, sessionFlags: sessionFlagsOf({ session: 'fenced' }), ...changeOf(options) };
 }
 
 /** DER_INVAL when the id's type is not an array type. */

@@ -1,4 +1,4 @@
-import { dcObjDkeysFrom, dcTxRun, forEachBounded, type DcObject, type ObjOptions } from '@daos/object/dc';
+import { dcObjDkeysFrom, dcTxRun, type DcObject, type ObjOptions } from '@daos/object/dc';
 import { ObjFlag } from '@daos/object/rpc';
 
 import { hasCell, punchCells, removeChunk, writeZero } from './array_cells.js';
@@ -11,7 +11,7 @@ export const UNDISTURBED_TRIES = 8;
 const PAGE_CHUNKS = 256;
 
 /**
- * Gives an array its new size, at once. Of more chunks than one transaction shall cut off the last ones go before, one by one: until it is
+ * Gives an array its new size, at once. More chunks than one transaction may remove go in several, from the end: until it is
  * over, the array looks as if it had been shortened less. Others that write without pause cannot hold it up for long: then it cuts off what
  * was there when it looked, and chunks that came later stay.
  */
@@ -35,12 +35,20 @@ export async function setArraySize(dc: DcObject, shape: ArrayShape, size: bigint
       },
       options,
     );
-    const removed = surplus;
-    await forEachBounded(removed.length, async (i) => {
-      await options.confirm?.();
-      await removeChunk(dc, shape, removed[i] as bigint, options);
-    });
+    for (let end = surplus.length; end > 0; end -= CHUNKS_MAX)
+      await removeAtOnce(dc, shape, surplus.slice(Math.max(0, end - CHUNKS_MAX), end), options);
   } while (surplus.length > 0);
+}
+
+async function removeAtOnce(dc: DcObject, shape: ArrayShape, chunks: readonly bigint[], options: ObjOptions): Promise<void> {
+  await dcTxRun(
+    dc.cont,
+    async (tx) => {
+      tx.intentFlag = ObjFlag.FREES;
+      for (const chunk of chunks) await removeChunk(dc, shape, chunk, { tx });
+    },
+    options,
+  );
 }
 
 /** Gives an array its new size as a part of a transaction. */

@@ -23,7 +23,7 @@ export interface ObjOptions {
   readonly tx?: DcTx | undefined;
   /** An update with this fails with DER_EP_RO where the client's lease session has expired. It is called with the update's epoch. */
   readonly inSession?: ((epoch: Epoch) => void) | undefined;
-  /** With `inSession`: `ObjFlag.LEASED` and `ObjFlag.GRANTED`. */
+  /** With `inSession`: `ObjFlag.LEASED` and `ObjFlag.GRANTED`. For `dcTxRun`, see `TxOptions`. */
   readonly sessionFlags?: number | undefined;
   /** Precedes each commit of `dcTxRun`, which fails with its error. A commit that begins later would pass the fence of a new session. */
   readonly confirm?: (() => Promise<void> | undefined) | undefined;
