@@ -2,7 +2,7 @@
 import { Readable } from 'node:stream';
 
 import { daosInit, type Daos } from '@daos/client';
-import { dfsContCreate, dfsMount, isDfsError, type Dfs } from '@daos/dfs';
+import { dfsContCreate, dfsMount, dfsPromises, isDfsError, type Dfs } from '@daos/dfs';
 
 import { TempSystem } from '../../src/index.js';
 
@@ -65,6 +65,31 @@ describe('another client', () => {
         for (let i = 1; i < 60; i++) await write(i);
       };
       expect(await seenDuring(change, content('/small'))).toEqual(['20 KiB of 1', '64 KiB of 0']);
+    });
+
+    it('reads all of a writeFile through a symlink, or nothing of it', async () => {
+      const promises = dfsPromises(writer);
+      await promises.writeFile('/target', Buffer.alloc(KIB, 0));
+      await promises.symlink('target', '/link');
+      const change = async () => {
+        for (let i = 1; i < 60; i++) await promises.writeFile('/link', Buffer.alloc(KIB, i % 2));
+      };
+      expect(await seenDuring(change, content('/target'))).toEqual(['1 KiB of 0', '1 KiB of 1']);
+    });
+
+    it('sees a truncation by more than 4,096 chunks proceed from the end', async () => {
+      const [chunkSize, chunks] = [16, 4600];
+      const file = await writer.open('/long', { access: 'rw', create: true, chunkSize, class: 'SX' });
+      await file.write(Buffer.alloc(chunks * chunkSize, 1), 0);
+      const other = await reader.open('/long');
+      // A read that is below the size afterwards cannot have met a hole.
+      const look = async () => {
+        const byte = Buffer.alloc(1);
+        await other.read(byte, 4100 * chunkSize);
+        return byte[0] === 0 && (await other.size()) > 4100 * chunkSize ? 'a hole' : 'no hole';
+      };
+      expect(await seenDuring(() => file.truncate(0), look)).toEqual(['no hole']);
+      expect(await other.size()).toBe(0n);
     });
 
     it('reads a file of 1 MiB before or after its truncation', async () => {

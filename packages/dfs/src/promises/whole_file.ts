@@ -9,7 +9,7 @@ import { INT32_MAX, booleanArgument, dataArgument, modeArgument, type EncodedOpt
 import { Descriptor } from './descriptor.js';
 import { checkAborted, codedError, invalidValue, systemCall } from './errors.js';
 import { OVERWRITE, flagsArgument } from './open_flags.js';
-import { absolute } from './paths.js';
+import { absolute, realPath } from './paths.js';
 
 /** `readFile`, `writeFile` and `appendFile`, by path and on a descriptor. */
 
@@ -69,7 +69,12 @@ export async function writePath(dfs: Dfs, path: PathLike, content: Content, opti
   const flags = flagsArgument(options.flag ? options.flag : flag);
   if ((flags & ~constants.O_EXCL) === OVERWRITE && ArrayBuffer.isView(content) && content.length <= WRITE_BYTES_MAX) {
     const creation = { exclusive: flags !== OVERWRITE, mode: modeArgument(options.mode ?? MODE_DEFAULT), umask: processUmask() };
-    if (await systemCall({ syscall: 'open', path }, () => storeAtOnce(dfs, path, content, creation))) return;
+    const store = async (): Promise<boolean> => {
+      if (await storeAtOnce(dfs, path, content, creation)) return true;
+      const target = await unless(['ENOENT', 'ENOTDIR'], realPath(dfs, path));
+      return target !== undefined && storeAtOnce(dfs, target, content, creation);
+    };
+    if (await systemCall({ syscall: 'open', path }, store)) return;
   }
   await using file = await openPath(dfs, path, flags, options.mode);
   await writeDescriptor(file, content, options);
