@@ -6,6 +6,7 @@ import type { KvsClass } from './path.js';
 import { replicaIdToText } from './replica_id.js';
 import { checkpointDecode, checkpointEncode, checkpointFirst, type RaftCheckpoint } from './raft/disk/checkpoint.js';
 import { logTablesRead, logTablesRemove } from './raft/log_tables.js';
+import { stateSumGet, stateSumPut } from './raft/state_sum.js';
 import { asBuffer, type Table } from './raft/tables.js';
 import type { RaftEntry } from './raft/types.js';
 
@@ -87,9 +88,20 @@ export function stateGet(meta: Table): RdbState {
   return { ...rest, head: headOf(head) };
 }
 
-/** In a transaction. */
-export function statePut(meta: Table, { applied, live, head }: RdbState): void {
-  meta.putSync(KEY_STATE, asBuffer(stateCodec.encode({ applied, live, head: headFieldsOf(head) })));
+/** In a transaction. `sum`: that of the rows, if it is known. */
+export function statePut(meta: Table, state: RdbState, sum?: number): void {
+  const bytes = stateEncode(state);
+  meta.putSync(KEY_STATE, bytes);
+  if (sum !== undefined) stateSumPut(meta, bytes, sum);
+}
+
+/** The sum that was stored with the rows. */
+export function rowsSumGet(meta: Table): number | undefined {
+  return stateSumGet(meta, stateEncode(stateGet(meta)));
+}
+
+function stateEncode({ applied, live, head }: RdbState): Buffer {
+  return asBuffer(stateCodec.encode({ applied, live, head: headFieldsOf(head) }));
 }
 
 export function checkpointGet(meta: Table): RaftCheckpoint {

@@ -51,11 +51,12 @@ export class StagedTable implements KvsTable {
     this.change(latin1(row), undefined);
   }
 
-  /** Hands the changes to the table below; `discard` forgets them here. */
-  write(): void {
+  /** Hands the changes to the table below; `discard` forgets them here. `onChange` precedes each. */
+  write(onChange?: (row: Uint8Array, before: Uint8Array | undefined, after: Uint8Array | undefined) => void): void {
     for (const text of this.keys) {
       const row = Buffer.from(text, 'latin1');
       const value = this.changes.get(text);
+      onChange?.(row, this.base.get(row), value);
       if (value) this.base.put(row, value);
       else this.base.remove(row);
     }

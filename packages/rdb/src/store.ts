@@ -1,7 +1,7 @@
 import { existsSync } from 'node:fs';
 
 import { DaosError, lmdbFileState, type Uuid } from '@daos/common';
-import { assert } from '@daos/gurt';
+import { assert, getLogger } from '@daos/gurt';
 
 import { entryDecode } from './entry.js';
 import type { KvsTable } from './kvs_table.js';
@@ -13,6 +13,7 @@ import {
   layoutCreate,
   layoutUpgrade,
   olderLog,
+  rowsSumGet,
   stateGet,
   statePut,
   superblockOf,
@@ -22,6 +23,7 @@ import { checkpointOfNew } from './raft/disk/checkpoint.js';
 import { logFilesOf, removeReplicaFiles } from './raft/disk/files.js';
 import { RaftDisk } from './raft/disk/raft_disk.js';
 import { membersDecode } from './raft/members.js';
+import { rowSum } from './raft/state_sum.js';
 import type { RaftSnapshotReader, RaftStep, RaftStorage } from './raft/storage.js';
 import { Table, TableEnv, asBuffer } from './raft/tables.js';
 import type { RaftBase, RaftEntry, RaftId, RaftStored } from './raft/types.js';
@@ -44,6 +46,7 @@ export interface RdbStorage extends RaftStorage<RdbResult> {
 /** Free pages and the copies that a transaction makes need room too, and so does a snapshot beside the rows. */
 const MAP_FACTOR = 4;
 const ROW_TABLES = ['rows', 'rows2'] as const;
+const log = getLogger('rdb');
 
 /**
  * What one replica keeps: the files of its log, and one with superblock and the rows of the tree. Rows that entries change wait in
@@ -56,6 +59,8 @@ export class RdbStore implements RdbStorage {
   private applied: number;
   private head: KvsTreeHead;
   private changed: StagedTable;
+  /** Of the stored rows, as they were written. */
+  private sum: number;
   private incoming: SnapshotRows | undefined;
 
   private constructor(
@@ -67,6 +72,7 @@ export class RdbStore implements RdbStorage {
     this.rows = [new Table(env, ROW_TABLES[0]), new Table(env, ROW_TABLES[1])];
     ({ live: this.live, applied: this.applied, head: this.head } = stateGet(meta));
     this.changed = new StagedTable(tableOf(this.rows[this.live === 0 ? 0 : 1]));
+    this.sum = rowsSumGet(meta) ?? sumOf(this.liveRows);
   }
 
   /** Makes the file. DER_EXIST when it is there. The first transaction holds all that makes it valid. */
@@ -86,29 +92,34 @@ export class RdbStore implements RdbStorage {
   /**
    * Opens an existing file; one of an older layout is upgraded. DER_NONEXIST without one; DER_DF_INVAL when its creation was
    * cut short or it is no RDB; DER_DF_INCOMPT for an unknown layout version; DER_ID_MISMATCH for another database; DER_IO when
-   * its log is damaged. Then nothing is changed.
+   * its log is damaged; DER_CSUM when its rows are, unless it is the only replica. Then nothing is changed.
    */
   static async open(path: string, uuid: Uuid): Promise<RdbStore> {
     if (!existsSync(path)) throw new DaosError('NONEXIST', `RDB replica ${path} does not exist`);
     checkFile(path);
     const env = TableEnv.open(path);
+    let disk: RaftDisk | undefined;
     try {
       const meta = new Table(env, 'meta');
       const superblock = superblockOf(path, uuid, meta);
       if (!isPresentLayout(superblock)) return await RdbStore.upgrade(path, env, meta, superblock);
-      return new RdbStore(env, meta, await RaftDisk.open(logFilesOf(path), checkpointGet(meta)), superblock);
+      disk = await RaftDisk.open(logFilesOf(path), checkpointGet(meta));
+      const store = new RdbStore(env, meta, disk, superblock);
+      store.checkRows(path);
+      return store;
     } catch (error) {
+      await disk?.close();
       await env.close();
       throw error;
     }
   }
 
   private static async upgrade(path: string, env: TableEnv, meta: Table, superblock: RdbSuperblock): Promise<RdbStore> {
-    const log = new Table(env, 'log');
-    const { start, entries } = olderLog(meta, log, superblock);
+    const table = new Table(env, 'log');
+    const { start, entries } = olderLog(meta, table, superblock);
     const disk = await RaftDisk.withLog(logFilesOf(path), start, entries);
     const checkpoint = disk.checkpoint();
-    const upgraded = env.runDurably(`RDB replica ${path}`, () => layoutUpgrade(meta, log, superblock, checkpoint));
+    const upgraded = env.runDurably(`RDB replica ${path}`, () => layoutUpgrade(meta, table, superblock, checkpoint));
     await disk.checkpointed(checkpoint);
     return new RdbStore(env, meta, disk, upgraded);
   }
@@ -151,11 +162,13 @@ export class RdbStore implements RdbStorage {
     if (!incoming) throw new DaosError('PROTO', 'a snapshot does not begin with its first part');
     this.incoming = incoming;
     const checkpoint = order.isLast ? await this.disk.reset(base) : undefined;
+    let sum = 0;
     this.durably(() => {
       if (order.isFirst) table.clearSync();
       incoming.take(data, table);
       if (!checkpoint) return;
-      statePut(this.meta, { applied: base.index, live, head: incoming.head });
+      sum = sumOf(table);
+      statePut(this.meta, { applied: base.index, live, head: incoming.head }, sum);
       checkpointPut(this.meta, checkpoint);
       this.liveRows.clearSync();
     });
@@ -163,6 +176,7 @@ export class RdbStore implements RdbStorage {
     this.applied = base.index;
     this.head = incoming.head;
     this.live = live;
+    this.sum = sum;
     this.changed = new StagedTable(tableOf(table));
     this.incoming = undefined;
     await this.disk.checkpointed(checkpoint);
@@ -200,6 +214,14 @@ export class RdbStore implements RdbStorage {
     return this.rows[this.live === 0 ? 0 : 1];
   }
 
+  /** Refusing the only replica would give up the whole database for one row. */
+  private checkRows(path: string): void {
+    if (sumOf(this.liveRows) === this.sum) return;
+    const problem = `the state of RDB replica ${path} does not match its checksum`;
+    if (this.members().length !== 1) throw new DaosError('CSUM', problem);
+    log.error(`${problem}, and there is no other replica: check the containers and snapshots of its pool, and copy them to a new pool`);
+  }
+
   private apply(entries: readonly RaftEntry[], appliedTo: number | undefined): readonly RdbResult[] {
     const tree = new KvsTree(this.changed, this.head);
     const results = entries.map(({ data }) => tree.apply(entryDecode(data)) ?? tree.current.nextGeneration - 1);
@@ -218,11 +240,15 @@ export class RdbStore implements RdbStorage {
 
   /** Stores what entries changed since the last time, and something with it. */
   private flush(also: () => void = () => undefined): void {
+    let { sum } = this;
     this.durably(() => {
-      this.changed.write();
-      statePut(this.meta, { applied: this.applied, live: this.live, head: this.head });
+      this.changed.write((row, before, after) => {
+        sum = (sum - (before ? rowSum(row, before) : 0) + (after ? rowSum(row, after) : 0)) >>> 0;
+      });
+      statePut(this.meta, { applied: this.applied, live: this.live, head: this.head }, sum);
       also();
     });
+    this.sum = sum;
     this.changed.discard();
   }
 
@@ -230,6 +256,12 @@ export class RdbStore implements RdbStorage {
     this.env.runDurably(`RDB replica of ${this.superblock.uuid}`, run);
     this.env.renewReserve();
   }
+}
+
+function sumOf(rows: Table): number {
+  let sum = 0;
+  for (const { key, value } of rows.getRange()) sum = (sum + rowSum(key, value)) >>> 0;
+  return sum;
 }
 
 function tableOf(rows: Table): KvsTable {

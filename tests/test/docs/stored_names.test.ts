@@ -13,10 +13,11 @@ function sources(project: string): string {
   return files.flatMap((file) => (file.endsWith('.ts') ? read(join(project, 'src', file)) : [])).join('\n');
 }
 
-/** The keys of pool services, the flags of pool maps, the kinds of rows in shards, and the internal attributes of the system database. */
+/** The records of replicas, the keys of pool services, the flags of pool maps, the kinds of rows in shards, and the internal attributes of the system database. */
 function storedNames(): Set<string> {
   return new Set([
     ...['pool', 'container', 'rebuild'].flatMap((name) => matches(sources(`packages/${name}`), /rdbStringKey\('(.+?)'\)/g)),
+    ...matches(sources('packages/rdb'), /KEY_\w+ = Buffer\.from\('(.+?)'\)/g),
     ...Object.keys(MAP_FLAG_LEVELS),
     ...matches(read('packages/vos/src/layout/spaces.ts'), /\b([A-Z][A-Z_]*): (?:0x)?[\da-f]+\b/g),
     ...matches(sources('apps/server'), /'(mgmt\.[\w.]+)'/g),

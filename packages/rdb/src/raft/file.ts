@@ -7,6 +7,7 @@ import { checkpointDecode, checkpointEncode, checkpointFirst, checkpointOfNew, t
 import { logFilesOf, removeReplicaFiles } from './disk/files.js';
 import { RaftDisk } from './disk/raft_disk.js';
 import { logTablesRead, logTablesRemove } from './log_tables.js';
+import { rowSum, stateSumGet, stateSumPut } from './state_sum.js';
 import type { RaftSnapshotReader, RaftStep, RaftStorage } from './storage.js';
 import { Table, TableEnv, asBuffer } from './tables.js';
 import type { RaftBase, RaftId, RaftStored } from './types.js';
@@ -75,7 +76,7 @@ export class RaftFile<Result> implements RaftStorage<Result> {
 
   /**
    * Opens a file and restores its state; one of an older layout is upgraded. DER_NONEXIST, DER_DF_INVAL, DER_DF_INCOMPT,
-   * DER_ID_MISMATCH, DER_IO (a damaged log): nothing is changed.
+   * DER_ID_MISMATCH, DER_IO (a damaged log), DER_CSUM (a damaged state): nothing is changed.
    */
   static async open<Result>(options: RaftFileOptions<Result>): Promise<RaftFile<Result>> {
     const { path, name } = options;
@@ -85,6 +86,7 @@ export class RaftFile<Result> implements RaftStorage<Result> {
     try {
       const meta = new Table(env, 'meta');
       const layoutVersion = checkSuperblock(path, name, meta.get(KEY_SUPERBLOCK));
+      checkState(path, meta);
       const disk = layoutVersion === LAYOUT_VERSION ? await openLog(path, meta) : await upgrade(path, name, env, meta);
       const file = new RaftFile(options, env, meta, disk);
       file.restore();
@@ -163,10 +165,22 @@ export class RaftFile<Result> implements RaftStorage<Result> {
       this.meta.putSync(KEY_CHECKPOINT, asBuffer(checkpointEncode(checkpoint)));
       this.meta.putSync(KEY_STATE, asBuffer(state));
       this.meta.putSync(KEY_APPLIED, asBuffer(appliedCodec.encode({ index })));
+      stateSumPut(this.meta, positionOf(this.meta), rowSum(KEY_STATE, state));
     });
     this.env.renewReserve();
     await this.disk.checkpointed(checkpoint);
   }
+}
+
+function checkState(path: string, meta: Table): void {
+  const [sum, state] = [stateSumGet(meta, positionOf(meta)), meta.get(KEY_STATE)];
+  if (sum !== undefined && sum !== (state && rowSum(KEY_STATE, state)))
+    throw new DaosError('CSUM', `the state in ${path} does not match its checksum`);
+}
+
+/** With the checkpoint, because another release may encode the state of the same entry differently. */
+function positionOf(meta: Table): Buffer {
+  return Buffer.concat([KEY_APPLIED, KEY_CHECKPOINT].flatMap((key) => meta.get(key) ?? []));
 }
 
 function openLog(path: string, meta: Table): Promise<RaftDisk> {
