@@ -4,6 +4,7 @@ import {
   SECTOR_BYTES,
   recordDecode,
   recordExtent,
+  resemblesPlace,
   sequenceIn,
   type LogRecord,
   type RecordPlace,
@@ -34,13 +35,22 @@ export async function* readRecords(file: LogFile, { generation, sequence }: Reco
   }
 }
 
+/** Whether the record of a place was begun at byte `at`. What else lies there may be a value that a user has chosen. */
+export async function wasBegun(file: LogFile, at: number, place: RecordPlace): Promise<boolean> {
+  const header = await new Window(file, Math.min(await file.size(), at + SECTOR_BYTES)).read(at, RECORD_HEADER_BYTES);
+  return header !== undefined && resemblesPlace(header, place);
+}
+
 /** Whether an intact record of a generation, from byte `from` on, says that the record `sequence` was durable. */
 export async function isKnownDurable(file: LogFile, from: number, { generation, sequence }: RecordPlace): Promise<boolean> {
   const window = new Window(file, await file.size());
   for (let at = from, limit = from + DAMAGE_BYTES_MAX; at <= limit;) {
     const header = await window.read(at, RECORD_HEADER_BYTES);
     if (!header) break;
-    const bytes = recordExtent(header, { generation, sequence: sequenceIn(header) });
+    const ahead = sequenceDistance(sequence, sequenceIn(header));
+    // Each record takes a sector at least, and the first one of a file may follow the damaged one.
+    const isInReach = ahead > 0 && ahead <= (at - from) / SECTOR_BYTES + 1;
+    const bytes = isInReach ? recordExtent(header, { generation, sequence: sequenceIn(header) }) : undefined;
     const whole = bytes === undefined ? undefined : await window.read(at, bytes);
     const record = whole && recordDecode(whole);
     if (record?.durable !== undefined && sequenceDistance(sequence, record.durable) >= 0) return true;

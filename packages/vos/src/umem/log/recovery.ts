@@ -10,7 +10,7 @@ import type { LmdbStore } from '../lmdb_store.js';
 import { replayOps } from './log_buffer.js';
 import type { LogFile } from './log_files.js';
 import { positionRead, positionReplace, type LogPosition } from './log_position.js';
-import { isKnownDurable, readRecords } from './log_reader.js';
+import { isKnownDurable, readRecords, wasBegun } from './log_reader.js';
 import type { DataSum, LogRecord } from './log_record.js';
 import { Overlay } from '../overlay.js';
 import { sequenceAfter, sequenceDistance } from './sequence.js';
@@ -259,6 +259,8 @@ async function* recordsFrom(files: readonly [LogFile, LogFile], begin: LogPositi
       part.intactBytes += record.bytes;
     }
   }
+  const begun = await Promise.all(parts.map(({ file, generation, intactBytes }) => wasBegun(file, intactBytes, { generation, sequence })));
+  if (!begun.includes(true)) return;
   for (const { file, generation, intactBytes } of parts) {
     if (!(await isKnownDurable(file, intactBytes, { generation, sequence }))) continue;
     const ends = parts.map((part) => `log.${part.generation % 2} to ${part.intactBytes}`).join(' and ');
