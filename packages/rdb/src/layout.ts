@@ -6,7 +6,7 @@ import type { KvsClass } from './path.js';
 import { replicaIdToText } from './replica_id.js';
 import { checkpointDecode, checkpointEncode, checkpointFirst, type RaftCheckpoint } from './raft/disk/checkpoint.js';
 import { logTablesRead, logTablesRemove } from './raft/log_tables.js';
-import { stateSumGet, stateSumPut } from './raft/state_sum.js';
+import { rowSum, stateSumGet, stateSumPut } from './raft/state_sum.js';
 import { asBuffer, type Table } from './raft/tables.js';
 import type { RaftEntry } from './raft/types.js';
 
@@ -88,20 +88,17 @@ export function stateGet(meta: Table): RdbState {
   return { ...rest, head: headOf(head) };
 }
 
-/** In a transaction. `sum`: that of the rows, if it is known. */
-export function statePut(meta: Table, state: RdbState, sum?: number): void {
-  const bytes = stateEncode(state);
-  meta.putSync(KEY_STATE, bytes);
-  if (sum !== undefined) stateSumPut(meta, bytes, sum);
+/** In a transaction. `sum`: that of the rows, if it is known. The stored one includes the head. */
+export function statePut(meta: Table, { applied, live, head }: RdbState, sum?: number): void {
+  meta.putSync(KEY_STATE, asBuffer(stateCodec.encode({ applied, live, head: headFieldsOf(head) })));
+  if (sum !== undefined) stateSumPut(meta, Buffer.from(`${applied}`), (sum + rowSum(KEY_STATE, headEncode(head))) >>> 0);
 }
 
-/** The sum that was stored with the rows. */
+/** The sum that the rows must have, if one was stored with them. */
 export function rowsSumGet(meta: Table): number | undefined {
-  return stateSumGet(meta, stateEncode(stateGet(meta)));
-}
-
-function stateEncode({ applied, live, head }: RdbState): Buffer {
-  return asBuffer(stateCodec.encode({ applied, live, head: headFieldsOf(head) }));
+  const { applied, head } = stateGet(meta);
+  const stored = stateSumGet(meta, Buffer.from(`${applied}`));
+  return stored === undefined ? undefined : (stored - rowSum(KEY_STATE, headEncode(head))) >>> 0;
 }
 
 export function checkpointGet(meta: Table): RaftCheckpoint {

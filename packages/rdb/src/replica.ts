@@ -184,7 +184,7 @@ export class RdbReplica implements RdbEndpoint {
   }
 
   private static async offline<T>({ path, uuid }: Pick<RdbParams, 'path' | 'uuid'>, work: (store: RdbStore) => T | Promise<T>): Promise<T> {
-    const store = await RdbStore.open(path, uuid);
+    const store = await RdbStore.open(path, uuid, { isSalvaging: true });
     try {
       return await work(store);
     } finally {

@@ -92,9 +92,9 @@ export class RdbStore implements RdbStorage {
   /**
    * Opens an existing file; one of an older layout is upgraded. DER_NONEXIST without one; DER_DF_INVAL when its creation was
    * cut short or it is no RDB; DER_DF_INCOMPT for an unknown layout version; DER_ID_MISMATCH for another database; DER_IO when
-   * its log is damaged; DER_CSUM when its rows are, unless it is the only replica. Then nothing is changed.
+   * its log is damaged; DER_CSUM when its rows are, unless it is the only replica or a tool `isSalvaging`. Then nothing is changed.
    */
-  static async open(path: string, uuid: Uuid): Promise<RdbStore> {
+  static async open(path: string, uuid: Uuid, { isSalvaging = false }: { readonly isSalvaging?: boolean } = {}): Promise<RdbStore> {
     if (!existsSync(path)) throw new DaosError('NONEXIST', `RDB replica ${path} does not exist`);
     checkFile(path);
     const env = TableEnv.open(path);
@@ -105,7 +105,7 @@ export class RdbStore implements RdbStorage {
       if (!isPresentLayout(superblock)) return await RdbStore.upgrade(path, env, meta, superblock);
       disk = await RaftDisk.open(logFilesOf(path), checkpointGet(meta));
       const store = new RdbStore(env, meta, disk, superblock);
-      store.checkRows(path);
+      store.checkRows(path, isSalvaging);
       return store;
     } catch (error) {
       await disk?.close();
@@ -214,12 +214,12 @@ export class RdbStore implements RdbStorage {
     return this.rows[this.live === 0 ? 0 : 1];
   }
 
-  /** Refusing the only replica would give up the whole database for one row. */
-  private checkRows(path: string): void {
+  /** Refusing the last replica would give up the whole database for one row. */
+  private checkRows(path: string, isSalvaging: boolean): void {
     if (sumOf(this.liveRows) === this.sum) return;
     const problem = `the state of RDB replica ${path} does not match its checksum`;
-    if (this.members().length !== 1) throw new DaosError('CSUM', problem);
-    log.error(`${problem}, and there is no other replica: check the containers and snapshots of its pool, and copy them to a new pool`);
+    if (!isSalvaging && this.members().length !== 1) throw new DaosError('CSUM', problem);
+    log.error(`${problem}; if there is no other replica, check the containers and snapshots of its pool, and copy them to a new pool`);
   }
 
   private apply(entries: readonly RaftEntry[], appliedTo: number | undefined): readonly RdbResult[] {

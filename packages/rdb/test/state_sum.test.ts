@@ -2,7 +2,7 @@ import { jest } from '@jest/globals';
 import { open } from 'lmdb';
 
 import { getLogger } from '@daos/gurt';
-import { RDB_ROOT, RaftFile, rdbStringKey } from '@daos/rdb';
+import { RDB_ROOT, RaftFile, RdbReplica, rdbStringKey } from '@daos/rdb';
 
 import { KVS_TREE_EMPTY } from '../src/kvs_tree.js';
 import { headEncode } from '../src/layout.js';
@@ -78,6 +78,24 @@ describe('a flipped bit in the stored state', () => {
     await expect(reopen(db)).rejects.toMatchObject({ der: 'CSUM' });
   });
 
+  it('that selects the other table of rows is refused too', async () => {
+    await fillSole();
+    await copyToGroup();
+    // After the array's header and the applied index, of three bytes.
+    await edit(db.path, 'meta', (key, value) => (key === 'state' ? value.fill(value[4]! ^ 1, 4, 5) : undefined));
+    await expect(reopen(db)).rejects.toMatchObject({ der: 'CSUM' });
+  });
+
+  it('of the last survivor does not prevent a forced recovery', async () => {
+    await fillSole();
+    await copyToGroup();
+    await edit(db.path, 'rows2', flipped);
+    expect(await RdbReplica.glance(db)).toMatchObject({ lastIndex: BASE.index });
+    await RdbReplica.dictate(db);
+    await reopen(db);
+    expect(errors).toHaveLength(3);
+  });
+
   it('of the only replica is logged at each start', async () => {
     await fillSole();
     await reopen(sole);
@@ -110,5 +128,5 @@ it('the checksum of a stored state has the record of its first release', async (
   await store.close();
   const records: string[] = [];
   await edit(db.path, 'meta', (key, value) => void (key === 'state.sum' && records.push(value.toString('hex'))));
-  expect(records).toEqual(['2e9743cbf4ee906e']);
+  expect(records).toEqual(['36f87e24370f2df1']);
 });

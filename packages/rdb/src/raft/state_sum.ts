@@ -3,7 +3,7 @@ import { crc32 } from 'node:zlib';
 import type { Table } from './tables.js';
 
 /*
- * The checksum of a replica's stored state: stamp u32 | sum u32, little-endian. The stamp is the CRC-32 of the record that says which
+ * The checksum of a replica's stored state: stamp u32 | sum u32, little-endian. The stamp is the CRC-32 of what says which
  * entries the state holds. An earlier release stores states without renewing the checksum, whose stamp then no longer matches.
  */
 const KEY_SUM = Buffer.from('state.sum');
