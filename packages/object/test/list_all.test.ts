@@ -56,6 +56,23 @@ describe('all objects of a container', () => {
     await expect(listed(system, 1000)).rejects.toMatchObject({ der: 'NVME_IO' });
   });
 
+  it('are found once the pool has excluded a silent rank that could not be skipped', async () => {
+    const change = (op: MapOp, rank: number): void => {
+      const ids = system.map.targetsOfRank(rank).map(({ id }) => id);
+      system.map = poolMapUpdate(system.map, op, ids).map;
+    };
+    const system: ScriptedCont = new ScriptedCont(
+      ({ to }) => {
+        if (to.rank !== 0) return { oids: [oidOf(1, 'RP_2G1')] };
+        change(MapOp.EXCLUDE, 0);
+        return new DaosError('UNREACH', 'out of order');
+      },
+      { ranks: 4, redundancyFactor: 1 },
+    );
+    for (const op of [MapOp.EXCLUDE, MapOp.FINISH_REBUILD]) change(op, 3);
+    expect(await listed(system, 100)).toEqual([1]);
+  });
+
   it('cannot be told when nobody else has them: the error names the rank, within the deadline', async () => {
     await expect(listed(systemWithout(1, 0, []), 50)).rejects.toThrow(/DER_UNREACH.*rank 1 target 0 did not succeed within 0.1 s/);
   });

@@ -107,7 +107,7 @@ async function* listPages<Page extends AnyPage>(cont: DcCont, listing: TargetLis
   }
 }
 
-/** Undefined when the target does not answer or its disk fails, and it is not missed. */
+/** Undefined when the target does not answer or its disk fails, and it is not missed, or a newer map ends the pass anyway. */
 async function listPage<Page extends AnyPage>(
   cont: DcCont,
   target: PoolTarget,
@@ -116,6 +116,7 @@ async function listPage<Page extends AnyPage>(
   { rpc, epochLo, flags = 0, options }: TargetListing<Page>,
 ): Promise<CallResult<Page> | undefined> {
   const isDispensable = lost.mayGrow;
+  const { version } = cont.pool.map;
   const { timeoutMs = OPERATION_TIMEOUT_MS } = options;
   try {
     return await callRetrying({
@@ -129,7 +130,8 @@ async function listPage<Page extends AnyPage>(
       make: (head) => ({ head, epochLo, limit: PAGE_ITEMS_MAX, anchor }),
     });
   } catch (error) {
-    if (!isDispensable || !(Retry.isSilent(error) || isDaosError(error, 'NVME_IO'))) throw error;
+    const mayGoOn = isDispensable || cont.pool.map.version !== version;
+    if (!mayGoOn || !(Retry.isSilent(error) || isDaosError(error, 'NVME_IO'))) throw error;
     lost.add(target);
     return undefined;
   }
