@@ -69,7 +69,7 @@ export class DiskChanges {
       throw new Error(`${old} is not a disk of this system, which has ${set.slots.map((each) => set.name(each)).join(', ')}`);
     const slot = successorOf(set.membership, named) ?? named;
     if (slot !== named && set.attached.includes(slot)) {
-      if (successor === undefined) return this.fill(slot, await this.shownAsFailed());
+      if (successor === undefined) return this.fill(slot);
       throw new Error(`${set.name(slot)} is already replacing ${old}: run ${replaceCommand(set.dir, old)}`);
     }
     const path = successor ?? this.formerPath(slot);
