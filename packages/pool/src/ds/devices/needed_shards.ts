@@ -39,5 +39,8 @@ async function lost(system: PoolSystem, pool: Uuid): Promise<string | undefined>
   const query = dcRsvcCall(system.peer(pool), POOL_SCRUB, UUID_NIL, { action: ScrubAction.QUERY }, { signal: system.stopping.signal });
   const status = (await orEarlier(query, () => undefined))?.body;
   const object = status?.objects.find(({ state }) => state === DamageState.LOST);
-  return object && `it may have an intact copy of the lost objects of container ${object.label || object.container}`;
+  return (
+    object &&
+    `it may have an intact copy of the lost objects that "daos container list-damage" names, until those are removed, for container ${object.label || object.container}`
+  );
 }
