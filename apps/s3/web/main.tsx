@@ -9,8 +9,8 @@ import { createRoot } from 'react-dom/client';
 
 import { App } from './app';
 
-// A browser would leave the page to show a file that is dropped beside the target.
-for (const type of ['dragover', 'drop']) addEventListener(type, (event) => event.preventDefault());
+// A browser would leave the page to show a file that is dropped beside the target, and refuse a drop that directly follows a dragenter.
+for (const type of ['dragenter', 'dragover', 'drop']) addEventListener(type, (event) => event.preventDefault());
 
 const root = document.getElementById('root');
 if (root) createRoot(root).render(<App />);

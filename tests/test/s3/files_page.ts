@@ -79,12 +79,13 @@ export class FilesPage {
     while (JSON.stringify(await this.page.evaluate(names)) !== JSON.stringify(expected)) await this.page.waitForTimeout(100);
   }
 
-  /** Drags files and directories of this host onto the page. */
+  /** Drags files and directories of this host onto the page, and drops them as soon as they are over another element. */
   async drop(...files: string[]): Promise<void> {
     await this.button('Upload files').waitFor();
     const session = await this.page.context().newCDPSession(this.page);
     for (const type of ['dragEnter', 'dragOver', 'drop'] as const) {
-      await session.send('Input.dispatchDragEvent', { type, x: 200, y: 300, data: { items: [], files, dragOperationsMask: 1 } });
+      const y = type === 'drop' ? 300 : 10;
+      await session.send('Input.dispatchDragEvent', { type, x: 200, y, data: { items: [], files, dragOperationsMask: 1 } });
     }
   }
 
