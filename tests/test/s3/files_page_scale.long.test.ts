@@ -14,7 +14,8 @@ const ENTRIES = 100_000;
 const names = Array.from({ length: ENTRIES }, (_, i) => `f${String(i).padStart(6, '0')}`);
 /** More than one PUT or copy can carry. */
 const FILE_BYTES = 5 * 1024 ** 3 + 1000;
-const TIMEOUT_MS = 30 * 60_000;
+/** A file that finishes no test for 16 minutes counts as hung. */
+const TIMEOUT_MS = 15 * 60_000;
 
 (CHROMIUM === undefined ? describe.skip : describe)('the web page of a gateway in Chromium, at scale', () => {
   let temp: TempSystem, gateway: TestGateway, ui: FilesPage;
@@ -94,7 +95,7 @@ const TIMEOUT_MS = 30 * 60_000;
   );
 
   it(
-    'sums them, downloads them as a ZIP64 file, and deletes them',
+    'sums them, and downloads them as a ZIP64 file',
     async () => {
       await ui.go('bucket=home');
       await ui.shows('many');
@@ -109,10 +110,18 @@ const TIMEOUT_MS = 30 * 60_000;
         true,
         ['many/f077777', 7, 'largest'],
       ]);
+    },
+    TIMEOUT_MS,
+  );
+
+  it(
+    'deletes them',
+    async () => {
       await ui.page.getByLabel('Select many/').check();
       await ui.button('Delete').click();
       await ui.confirm('Delete');
       await ui.page.getByText('Nothing is here yet').waitFor();
+      expect(String((await gateway.send('GET /home?list-type=2')).body)).toContain('<KeyCount>0</KeyCount>');
     },
     TIMEOUT_MS,
   );
