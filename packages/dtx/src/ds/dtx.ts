@@ -133,6 +133,11 @@ export class Dtx {
     this.resync.mapChanged(pool);
   }
 
+  /** The version of the pool map since which this target has a vote. Undefined if it has none. */
+  async inServiceSince(place: DtxPlace): Promise<number | undefined> {
+    return (await this.host.members?.(place))?.find((member) => this.host.isHere(member))?.since;
+  }
+
   /** See `DtxResync.isInDoubt`. */
   isInDoubt(place: DtxPlace, tried: DtxTry): boolean {
     return this.resync.isInDoubt(place, tried);

@@ -3,6 +3,7 @@ import { ReqFlag } from '@daos/engine';
 import { checkServer } from '@daos/pool/ds';
 
 import type { ReplicatedRpc, ObjAnswer } from '../rpc.js';
+import { untilRefusalCounts } from './earlier_leaders.js';
 import type { ObjTarget, Serving } from './target.js';
 import { FollowerWrite, LeaderWrite, type ObjWrite, type WriteIn } from './write.js';
 
@@ -27,9 +28,15 @@ export function serveWrites<Single extends WriteIn, Req extends Single>(
   target.serve(replicas.lead, (_, request) => serve(target, new LeaderWrite(target, request, replicas.tgt)), serving);
   target.serve(
     replicas.tgt,
-    (_, request) => {
+    async (_, request) => {
       checkServer(replicas.tgt.name, request);
-      return serve(target, new FollowerWrite(target, request));
+      try {
+        return await serve(target, new FollowerWrite(target, request));
+      } catch (error) {
+        // The refusal stands, also if the pool has been closed here.
+        await untilRefusalCounts(target, request).catch(() => undefined);
+        throw error;
+      }
     },
     // the leader has admitted it, and cannot come again later
     { requestClass: serving.requestClass && { ...serving.requestClass, flags: () => ReqFlag.NO_REJECT } },

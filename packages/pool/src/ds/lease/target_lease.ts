@@ -56,6 +56,12 @@ export class TargetLease {
     return this.refusal(writeVersion) === undefined ? undefined : this.wait(writeVersion);
   }
 
+  /** Resolves when no target serves with a map older than `version`, or after the timeout. */
+  async untilWritable(version: number, timeoutMs: number): Promise<void> {
+    const endMs = performance.now() + timeoutMs;
+    while (this.state.writable < version && performance.now() < endMs) await this.nextUpdate(endMs - performance.now());
+  }
+
   /** DER_UNREACH unless other targets may rely on what this one stores. */
   checkCurrent(): void {
     const refusal = this.storageRefusal();
