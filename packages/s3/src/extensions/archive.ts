@@ -12,7 +12,7 @@ import { withObject } from '../operations/get_object.js';
 import { requireSignatureV4 } from './signed.js';
 import { ZipStream } from './zip_stream.js';
 
-/** Each takes about 1 KiB of memory until the ZIP file ends. */
+/** Each takes about 3 KiB of memory until the ZIP file ends. */
 const KEYS_MAX = 150_000;
 const ARCHIVES_MAX = 8;
 const ARCHIVES_PER_USER_MAX = 3;
@@ -141,5 +141,5 @@ async function fill(zip: ZipStream, call: BucketCall, directory: string, { files
       if (toS3Error(error).code !== 'NoSuchKey') throw error;
     });
   }
-  zip.end();
+  await zip.end();
 }

@@ -1,9 +1,9 @@
 // Writes a ZIP file as it is read. Entries are stored without compression, which would take most of the gateway's CPU time.
-import { Readable, type PassThrough } from 'node:stream';
-import { finished } from 'node:stream/promises';
+import { once } from 'node:events';
+import { PassThrough } from 'node:stream';
 import { setImmediate } from 'node:timers/promises';
 
-import { ZipFile } from 'yazl';
+import { ZipWriter } from '@zip.js/zip.js/lib/zip-core-writer.js';
 
 /** Backslashes, control characters, the colon of a drive, and a percent sign that would read as an escape. */
 const UNSAFE = /[\\\p{Cc}]|(?<=^[A-Za-z]):|%(?=[01][0-9A-F]|2[5E]|3A|5C|7F|C2)/gu;
@@ -17,36 +17,39 @@ export function entryNameOf(path: string): string {
   return path.split('/').map(escaped).join('/');
 }
 
-/** Add all directories before the first file: the library writes those that wait for a file by recursion. */
 export class ZipStream {
-  private readonly zip = new ZipFile();
   private readonly closed = new AbortController();
   /** Destroying it fails the calls that add entries. */
-  readonly output = this.zip.outputStream as PassThrough;
-
-  constructor() {
-    this.zip.on('error', (error: Error) => this.output.destroy(error));
-    this.output.once('close', () => this.closed.abort());
-  }
+  readonly output = new PassThrough().once('close', () => this.closed.abort());
+  private readonly zip = new ZipWriter(new WritableStream<Uint8Array>({ write: (chunk) => this.write(chunk) }), {
+    level: 0,
+    useWebWorkers: false,
+  });
 
   async addDirectory(path: string, mtime: Date): Promise<void> {
-    await setImmediate(undefined, { signal: this.closed.signal });
-    this.zip.addEmptyDirectory(entryNameOf(path), { mtime, mode: 0o40755 });
+    // Directories need no I/O, and would keep other requests waiting.
+    await setImmediate();
+    await this.zip.add(entryNameOf(path), undefined, { directory: true, lastModDate: mtime, unixMode: 0o40755 });
   }
 
   /** Resolves when all blocks were read. Each needs to be valid only until the next is requested. */
   async addFile(
     path: string,
-    file: { readonly size: number; readonly mtime: Date; readonly mode: number },
+    { size, mtime, mode }: { readonly size: number; readonly mtime: Date; readonly mode: number },
     blocks: AsyncIterable<Buffer> | Iterable<Buffer>,
   ): Promise<void> {
-    const data = Readable.from(copiesOf(blocks), { objectMode: false });
-    this.zip.addReadStream(data, entryNameOf(path), { ...file, compress: false });
-    await finished(data, { signal: this.closed.signal }).finally(() => data.destroy());
+    const content = { readable: ReadableStream.from(copiesOf(blocks)), size };
+    const { uncompressedSize } = await this.zip.add(entryNameOf(path), content, { lastModDate: mtime, unixMode: mode });
+    if (uncompressedSize !== size) throw new Error(`read ${uncompressedSize} bytes of ${path}, whose size is ${size}`);
   }
 
-  end(): void {
-    this.zip.end();
+  async end(): Promise<void> {
+    await this.zip.close();
+    this.output.end();
+  }
+
+  private async write(chunk: Uint8Array): Promise<void> {
+    if (!this.output.write(chunk)) await once(this.output, 'drain', { signal: this.closed.signal });
   }
 }
 
