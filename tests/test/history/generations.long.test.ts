@@ -22,12 +22,7 @@ let site: Site, daos: Daos, reconnecting: Pool, container: Container, dfs: Dfs, 
 let count = 0;
 
 const rollBack = () => site.done(`container rollback tank ${label} --snap good --force`);
-/** Reads no more than the file's size: each chunk behind the end would cost an RPC, and some files here have chunks of 4 bytes. */
-const stored = async (name: string) => {
-  await using own = await site.pool.contOpen(label, { mode: 'ro' });
-  await using files = await dfsMount(own);
-  return String(await files.readFile(`/${name}`));
-};
+const stored = (name: string) => site.done(`filesystem cat daos://tank/${label}/${name}`);
 const outcome = async (call: () => unknown) => {
   try {
     await call();

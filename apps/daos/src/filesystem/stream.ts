@@ -15,6 +15,8 @@ import { withMounts, type Mounts } from './mounts.js';
 import { wordsOf } from './words.js';
 
 const PIECE_BYTES = 4 * 1024 * 1024;
+/** Each chunk of a read costs an RPC, also beyond the end of the file. */
+const PIECE_CHUNKS_MAX = 1024;
 const HOLE_BYTES = 64 * 1024;
 
 /** Standard input and output as bytes. */
@@ -102,7 +104,7 @@ async function writeOut(context: VerbContext, mounts: Mounts, text: string): Pro
 }
 
 async function readPiece(file: DfsFile, offset: number): Promise<Buffer> {
-  const into = Buffer.allocUnsafe(PIECE_BYTES);
+  const into = Buffer.allocUnsafe(Math.min(PIECE_BYTES, PIECE_CHUNKS_MAX * file.chunkSize));
   return into.subarray(0, await file.read(into, offset));
 }
 
