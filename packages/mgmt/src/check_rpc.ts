@@ -45,7 +45,7 @@ const clueFields = {
   /** Containers that have data on any target. */
   containers: f.array(f.uuid),
   replica: f.nullable(f.struct(replicaFields)),
-  /** Why a replica exists but cannot be read. */
+  /** Why a replica exists but cannot be read; or, beside `replica`, why that is only a last resort. */
   replicaDamage: f.nullable(f.str),
 };
 

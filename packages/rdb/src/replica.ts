@@ -62,6 +62,8 @@ export interface RdbClue {
   readonly baseIndex: number;
   readonly baseTerm: number;
   readonly replicas: readonly RdbReplicaId[];
+  /** Its state does not match its checksum, so it is of use only if no other replica is left. */
+  readonly isCorrupt?: boolean;
 }
 
 /** What became of a change of replicas: those that it did not get to, beginning with the one that failed. */
@@ -146,7 +148,7 @@ export class RdbReplica implements RdbEndpoint {
     return RdbStore.destroy(path);
   }
 
-  /** Looks at a replica that does not run. Errors as of `open`. */
+  /** Looks at a replica that does not run. Errors as of `open`, except DER_CSUM. */
   static glance(params: Pick<RdbParams, 'path' | 'uuid'>): Promise<RdbClue> {
     return RdbReplica.offline(params, (store) => {
       const { hardState, base, entries } = store.load();
@@ -160,6 +162,7 @@ export class RdbReplica implements RdbEndpoint {
         baseIndex: base.index,
         baseTerm: base.term,
         replicas: store.members().map(replicaIdOf),
+        ...(store.isCorrupt && { isCorrupt: true }),
       };
     });
   }

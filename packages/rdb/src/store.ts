@@ -54,6 +54,8 @@ const log = getLogger('rdb');
  * snapshot of the leader is gathered in the other one.
  */
 export class RdbStore implements RdbStorage {
+  /** Its rows did not match their checksum when it was opened. */
+  isCorrupt = false;
   private readonly rows: readonly [Table, Table];
   private live: number;
   private applied: number;
@@ -216,7 +218,8 @@ export class RdbStore implements RdbStorage {
 
   /** Refusing the last replica would give up the whole database for one row. */
   private checkRows(path: string, isSalvaging: boolean): void {
-    if (sumOf(this.liveRows) === this.sum) return;
+    this.isCorrupt = sumOf(this.liveRows) !== this.sum;
+    if (!this.isCorrupt) return;
     const problem = `the state of RDB replica ${path} does not match its checksum`;
     if (!isSalvaging && this.members().length !== 1) throw new DaosError('CSUM', problem);
     log.error(`${problem}; if there is no other replica, check the containers and snapshots of its pool, and copy them to a new pool`);

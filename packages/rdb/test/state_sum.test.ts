@@ -89,8 +89,9 @@ describe('a flipped bit in the stored state', () => {
   it('of the last survivor does not prevent a forced recovery', async () => {
     await fillSole();
     await copyToGroup();
+    expect(await RdbReplica.glance(db)).not.toHaveProperty('isCorrupt');
     await edit(db.path, 'rows2', flipped);
-    expect(await RdbReplica.glance(db)).toMatchObject({ lastIndex: BASE.index });
+    expect(await RdbReplica.glance(db)).toMatchObject({ lastIndex: BASE.index, isCorrupt: true });
     await RdbReplica.dictate(db);
     await reopen(db);
     expect(errors).toHaveLength(3);

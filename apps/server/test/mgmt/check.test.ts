@@ -95,6 +95,17 @@ describe('detection', () => {
     ]);
   });
 
+  it('counts no corrupt replica as a voter, and restores from one only if none is intact', () => {
+    const corrupt = clue(0, { replicaDamage: 'wrong checksum' }, {}, 99);
+    const given = (...intact: number[]) => {
+      const clues = Object.fromEntries(RANKS.map((rank) => [rank, intact.includes(rank) ? clue(rank) : withoutReplica(rank)]));
+      return detect(pool({ ...clues, 0: corrupt })).map(({ message, choices }) => `${message}. ${choices[0].text}`);
+    };
+    expect(given(1, 2)).toEqual([expect.stringMatching(/wrong checksum\. Drop the replica on rank 0/)]);
+    expect(given(1)).toEqual([expect.stringMatching(/1 remain\. Restore .* on rank 1/)]);
+    expect(given()).toEqual([expect.stringMatching(/only a corrupt one.* Restore .* on rank 0/)]);
+  });
+
   it('prefers a restored service to the longer log of a fenced rank, unless that is the only replica left', () => {
     const restored = clue(0);
     const alone = { ...restored, replica: { ...restored.replica!, members: [{ rank: 0, generation: 1 }] } };

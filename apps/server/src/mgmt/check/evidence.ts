@@ -19,7 +19,7 @@ export interface PoolEvidence {
   readonly takenLabels: readonly string[];
 }
 
-/** A pool service as its most recent replica describes it. */
+/** A pool service as its most recent replica describes it, which is a corrupt one only if none is intact. */
 export interface ServiceView {
   /** Rank of that replica. */
   readonly rank: number;
@@ -48,12 +48,15 @@ function viewWithout(obsoleteRanks: readonly number[], all: PoolEvidence['clues'
   const replicas = [...clues].flatMap(([rank, { replica }]) =>
     replica?.metadata ? [{ ...replica, rank, metadata: replica.metadata }] : [],
   );
-  const [best] = replicas.sort((a, b) => compareLogs(b, a) || a.rank - b.rank);
+  const isCorrupt = (rank: number): boolean => clues.get(rank)?.replicaDamage !== undefined;
+  const [best] = replicas.sort((a, b) => Number(isCorrupt(a.rank)) - Number(isCorrupt(b.rank)) || compareLogs(b, a) || a.rank - b.rank);
   if (!best) return undefined;
   const known = [...clues.values()].flatMap((clue) => clue.known ?? []);
   const newest = known.reduce((map, other) => (other.map.version > map.version ? other.map : map), best.metadata.map);
   const knownTerm = Math.max(0, ...known.map(({ term }) => term));
-  const present = best.members.filter(({ rank, generation }) => clues.get(rank)?.replica?.generation === generation);
+  // An engine opens a corrupt replica only if the service has no other.
+  const opens = (rank: number): boolean => !isCorrupt(rank) || best.members.length === 1;
+  const present = best.members.filter(({ rank, generation }) => clues.get(rank)?.replica?.generation === generation && opens(rank));
   return {
     rank: best.rank,
     metadata: best.metadata,

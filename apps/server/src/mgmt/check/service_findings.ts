@@ -67,6 +67,9 @@ function noQuorum(evidence: PoolEvidence, service: ServiceView): Finding {
   const message = [
     `The pool service has replicas on ranks ${text(members)}, of which ${voters.length} remain`,
     ...(isOutdated ? ['the most recent one lacks committed changes'] : []),
+    ...(evidence.clues.get(rank)?.replicaDamage === undefined
+      ? []
+      : [`only a corrupt one can be restored, on rank ${rank}: check the pool's containers and snapshots afterwards`]),
     ...(awaited.length > 0
       ? [`ranks ${text(awaited)} have not joined the system yet: start them, or choose TRUST_PS if they are lost`]
       : []),

@@ -112,10 +112,11 @@ type ReplicaInspection = Pick<PoolClue, 'replica' | 'replicaDamage'>;
 export async function inspectReplica(file: { readonly path: string; readonly uuid: Uuid }, rank: number): Promise<ReplicaInspection> {
   if (!RdbReplica.exists(file.path)) return {};
   try {
-    const { self, term, lastIndex, lastTerm, replicas } = await RdbReplica.glance(file);
+    const { self, term, lastIndex, lastTerm, replicas, isCorrupt } = await RdbReplica.glance(file);
     if (self.rank !== rank) return { replicaDamage: `it was copied from rank ${self.rank}` };
     const metadata = await RdbReplica.readLocal(file, readMetadata);
-    return { replica: { generation: self.generation, term, lastIndex, lastTerm, members: replicas, ...(metadata && { metadata }) } };
+    const replica = { generation: self.generation, term, lastIndex, lastTerm, members: replicas, ...(metadata && { metadata }) };
+    return { replica, ...(isCorrupt && { replicaDamage: 'its state does not match its checksum' }) };
   } catch (error) {
     return { replicaDamage: damageOf(error) };
   }

@@ -43,14 +43,17 @@ async function readCopy(path: string, uuid: Uuid, rank: number): Promise<StoredR
     lmdbDistrustPages();
     const file = { path: join(scratch, basename(path)), uuid };
     const { replica, replicaDamage } = await inspectReplica(file, rank);
-    if (replicaDamage !== undefined) return { replicaDamage: replicaDamage.replaceAll(scratch, dirname(path)), redundancy: [] };
-    if (!replica?.metadata) return { ...(replica && { replica }), redundancy: [] };
+    const found = {
+      ...(replica && { replica }),
+      ...(replicaDamage && { replicaDamage: replicaDamage.replaceAll(scratch, dirname(path)) }),
+    };
+    if (!replica?.metadata) return { ...found, redundancy: [] };
     const { containers, map } = replica.metadata;
     const decoded = PoolMap.decode(map.bytes, map.version);
     const redundancy = await RdbReplica.readLocal(file, (state) =>
       containers.map((container) => ({ ...container, ...contRedundancy(state, decoded, container.uuid) })),
     );
-    return { replica, redundancy };
+    return { ...found, redundancy };
   } finally {
     await rm(scratch, { recursive: true, force: true });
   }
