@@ -9,17 +9,11 @@ import { lastModifiedOf, recordOf } from '../object_record.js';
 import { authorized } from '../operations/authorized.js';
 import { PAGE_ITEMS_MAX, signerOf, type BucketCall } from '../operations/call.js';
 import { withObject } from '../operations/get_object.js';
+import { ArchiveSlot, KEYS_MAX } from './archive_limits.js';
 import { requireSignatureV4 } from './signed.js';
 import { ZipStream } from './zip_stream.js';
 
-/** Each takes about 3 KiB of memory until the ZIP file ends. */
-const KEYS_MAX = 150_000;
-const ARCHIVES_MAX = 8;
-const ARCHIVES_PER_USER_MAX = 3;
-
 const namesSchema = z.array(z.string().min(1)).min(1);
-/** The user of each request in progress in this process. */
-const holders: string[] = [];
 
 interface Contents {
   readonly files: string[];
@@ -35,25 +29,19 @@ export async function getArchive(call: BucketCall): Promise<void> {
   const prefix = exchange.query.get('prefix') ?? '';
   const directory = prefix.slice(0, prefix.lastIndexOf('/') + 1);
   const selected = selectionOf(call, directory, prefix);
-  const release = admit(signerOf(call).user);
+  const slot = new ArchiveSlot(signerOf(call).user);
   try {
     const finding = contentsOf(call, prefix, selected);
-    if (!exchange.query.has('dry-run')) return await send(call, directory, await finding);
-    const { files, bytes, unreadable } = await exchange.keepAlive(finding);
+    const isDryRun = exchange.query.has('dry-run');
+    const contents = await (isDryRun ? exchange.keepAlive(finding) : finding);
+    const { files, directories, bytes, unreadable } = contents;
+    slot.reserve(files.length + directories.length);
+    if (!isDryRun) return await send(call, directory, contents);
     const FirstUnreadable = unreadable[0] && uriEncode(unreadable[0], true);
     exchange.sendXml('ZipSummary', { Files: files.length, Size: bytes, Unreadable: unreadable.length, FirstUnreadable });
   } finally {
-    release();
+    slot.release();
   }
-}
-
-function admit(user: string): () => void {
-  if (holders.length >= ARCHIVES_MAX || holders.filter((holder) => holder === user).length >= ARCHIVES_PER_USER_MAX) {
-    const limits = `${ARCHIVES_MAX} ZIP files at a time, and ${ARCHIVES_PER_USER_MAX} per user`;
-    throw new S3Error('OperationAborted', `The gateway makes ${limits}. Try again when a download has ended.`);
-  }
-  holders.push(user);
-  return () => void holders.splice(holders.indexOf(user), 1);
 }
 
 /** The keys of `names`, without those that a selected directory holds. Undefined: all below the prefix. */

@@ -38,8 +38,10 @@ export class ZipStream {
     { size, mtime, mode }: { readonly size: number; readonly mtime: Date; readonly mode: number },
     blocks: AsyncIterable<Buffer> | Iterable<Buffer>,
   ): Promise<void> {
-    const content = { readable: ReadableStream.from(copiesOf(blocks)), size };
-    const { uncompressedSize } = await this.zip.add(entryNameOf(path), content, { lastModDate: mtime, unixMode: mode });
+    const copies = copiesOf(blocks);
+    const adding = this.zip.add(entryNameOf(path), { readable: ReadableStream.from(copies), size }, { lastModDate: mtime, unixMode: mode });
+    // After a failure, a read may still be in progress.
+    const { uncompressedSize } = await adding.finally(() => copies.return(undefined));
     if (uncompressedSize !== size) throw new Error(`read ${uncompressedSize} bytes of ${path}, whose size is ${size}`);
   }
 

@@ -1,0 +1,32 @@
+import { S3Error } from '../errors.js';
+
+/** Of all ZIP files in progress together. Each takes about 3 KiB of memory until its file ends. */
+export const KEYS_MAX = 150_000;
+const ARCHIVES_MAX = 8;
+const ARCHIVES_PER_USER_MAX = 3;
+
+const inProgress = new Set<ArchiveSlot>();
+
+/** The share of one request in what this process may spend on ZIP files. OperationAborted while others have too much. */
+export class ArchiveSlot {
+  private keys = 0;
+
+  constructor(private readonly user: string) {
+    if (inProgress.size >= ARCHIVES_MAX || [...inProgress].filter((slot) => slot.user === user).length >= ARCHIVES_PER_USER_MAX)
+      throw busy(`${ARCHIVES_MAX} ZIP files at a time, and ${ARCHIVES_PER_USER_MAX} per user`);
+    inProgress.add(this);
+  }
+
+  reserve(keys: number): void {
+    if ([...inProgress].reduce((sum, slot) => sum + slot.keys, keys) > KEYS_MAX) throw busy(`ZIP files of ${KEYS_MAX} keys at a time`);
+    this.keys += keys;
+  }
+
+  release(): void {
+    inProgress.delete(this);
+  }
+}
+
+function busy(limit: string): S3Error {
+  return new S3Error('OperationAborted', `The gateway makes ${limit}. Try again when a download has ended.`);
+}
