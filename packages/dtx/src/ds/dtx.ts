@@ -133,9 +133,9 @@ export class Dtx {
     this.resync.mapChanged(pool);
   }
 
-  /** The version of the pool map since which this target has a vote. Undefined if it has none. */
+  /** See `DtxHost.inServiceSince`. */
   async inServiceSince(place: DtxPlace): Promise<number | undefined> {
-    return (await this.host.members?.(place))?.find((member) => this.host.isHere(member))?.since;
+    return await this.host.inServiceSince?.(place);
   }
 
   /** See `DtxResync.isInDoubt`. */

@@ -81,6 +81,8 @@ export interface DtxHost {
   inService(place: DtxPlace, participants: readonly DtxParticipant[]): Promise<readonly DtxParticipant[]>;
   /** All targets that the pool counts on. A host whose shards are never rebuilt needs none. */
   members?(place: DtxPlace): Promise<readonly DtxMember[]>;
+  /** `DtxMember.since` of this target. Undefined if it is not in service. */
+  inServiceSince?(place: DtxPlace): Promise<number | undefined>;
   /** Whether more targets have failed than the container's redundancy covers. Rejects when that cannot be told now. */
   isUnclean(place: DtxPlace): Promise<boolean>;
   /** Works with a container, which stays open meanwhile. DER_NONEXIST when it is not, or no longer, on this target. */

@@ -8,7 +8,7 @@ import { DTX_ABORT, DTX_CHECK, DTX_COMMIT, DTX_RELAY } from '../rpc.js';
 import { Dtx } from './dtx.js';
 import { DtxMetrics } from './metrics.js';
 import { startReports } from './report.js';
-import { IN_SERVICE, MEMBERS, TargetHost, type InServiceArgs } from './target_host.js';
+import { IN_SERVICE, IN_SERVICE_SINCE, MEMBERS, TargetHost, type InServiceArgs } from './target_host.js';
 
 const DTX = tlsKey<Dtx>('dtx', TlsTag.TGT);
 
@@ -72,6 +72,10 @@ export const dtxModule: EngineModule = {
       // Its detached index may have committed what no other target knows, so it follows nobody until its reintegration.
       if (isExcluded(map?.targetOf(xs.engine.rank, asker)) && new OnlyCopyMark(system.storage, pool, asker).exists) return [];
       return map ? participants.filter(({ rank, target }) => isInService(map.targetOf(rank, target))) : participants;
+    });
+    xs.operation(IN_SERVICE_SINCE, ({ pool, asker }: Omit<InServiceArgs, 'participants'>) => {
+      const target = xs.tls(POOL_SYSTEM).lookup(pool).map?.targetOf(xs.engine.rank, asker);
+      return isInService(target) ? target?.inOutVersion : undefined;
     });
     xs.operation(MEMBERS, (pool: string) => {
       const targets = xs.tls(POOL_SYSTEM).lookup(pool).map?.targetsInService() ?? [];

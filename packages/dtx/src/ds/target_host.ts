@@ -14,6 +14,7 @@ import { participantsDecode, type DtxParticipant } from './participants.js';
 /** Name of an operation on the system xstream, which knows the pools' maps. */
 export const IN_SERVICE = 'dtx.inService';
 export const MEMBERS = 'dtx.members';
+export const IN_SERVICE_SINCE = 'dtx.inServiceSince';
 
 export interface InServiceArgs {
   /** A target of this engine. */
@@ -114,6 +115,10 @@ export class TargetHost implements DtxHost {
 
   members({ pool }: DtxPlace): Promise<readonly DtxMember[]> {
     return this.xs.onSystem<string, readonly DtxMember[]>(MEMBERS, pool);
+  }
+
+  inServiceSince({ pool }: DtxPlace): Promise<number | undefined> {
+    return this.xs.onSystem<Omit<InServiceArgs, 'participants'>, number | undefined>(IN_SERVICE_SINCE, { pool, asker: this.xs.target });
   }
 
   async isUnclean({ pool, container }: DtxPlace): Promise<boolean> {
