@@ -192,6 +192,24 @@ describe('on three ranks', () => {
       }).finally(() => Promise.allSettled([held.close(), dfs.umount()]));
     });
 
+    it('frees the parts of a later multipart upload that has ended, since it removes the record of that', async () => {
+      await dfsContCreate(site.pool, { label: 'ended' });
+      async function* data() {
+        yield HALF;
+      }
+      await withFiles('ended', ({ container, fs }) =>
+        withKeys(container, async (keys) => {
+          await container.createSnapshot({ name: 'one' });
+          const upload = await keys.createUpload('upload', ROOT, '');
+          await keys.putPart(upload, { number: 1, size: HALF.length, data: data(), note: () => '' });
+          const value = JSON.stringify({ ...upload, version: 1, isEnded: true });
+          await fs.shared.update(undefined, 'uploads', [{ akey: upload.id, type: 'single', value }]);
+        }),
+      );
+      await site.done('container rollback tank ended --snap one --force');
+      await expectNoLeak('ended');
+    });
+
     it('brings an empty key back with its annotation', async () => {
       await site.using('home', (container) =>
         withKeys(container, async (keys) => {

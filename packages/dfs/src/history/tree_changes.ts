@@ -49,6 +49,9 @@ export async function treeChanges(
     } else if (isData) {
       if (written) changed.push(written);
       removed.push(...records);
+    } else if (records.length === 0) {
+      // Only the record of its upload names it, which the second state lacks.
+      removed.push({ oid });
     }
   }
   const live = new Map<string, ObjectId>();
