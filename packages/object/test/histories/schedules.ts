@@ -113,9 +113,9 @@ export function exploreAll(className: string): void {
     { operations: BASIC_OPERATIONS, length: 3, schedules: [RETURNING] },
     { operations: BASIC_OPERATIONS, length: 4, schedules: [AT_EVERY_POINT], losesOne: true },
   ];
-  const parts = explorations.flatMap((all): Exploration[] => (all.length < 3 ? [all] : all.operations.map((first) => ({ ...all, first }))));
+  const parts = explorations.flatMap((all): Exploration[] => (all.length < 2 ? [all] : all.operations.map((first) => ({ ...all, first }))));
   it.each(parts)(
-    `${className} reads like the model after every sequence of $length of $operations.length operations (part %#)`,
+    `${className} reads like the model after every sequence of $length of $operations.length operations (part $#)`,
     async (exploration) => {
       await explore(explorer, exploration);
       expect(explorer.counts.copiedValues).toBeGreaterThan(0);
