@@ -1,7 +1,8 @@
 import { S3Error } from '../errors.js';
 
-/** Of all ZIP files in progress together. Each takes about 3 KiB of memory until its file ends. */
+/** Of one user's ZIP files in progress. Each key takes about 3 KiB of memory until its file ends. */
 export const KEYS_MAX = 150_000;
+const KEYS_OF_ALL_MAX = 180_000;
 const ARCHIVES_MAX = 8;
 const ARCHIVES_PER_USER_MAX = 3;
 
@@ -11,20 +12,26 @@ const inProgress = new Set<ArchiveSlot>();
 export class ArchiveSlot {
   private keys = 0;
 
-  constructor(private readonly user: string) {
-    if (inProgress.size >= ARCHIVES_MAX || [...inProgress].filter((slot) => slot.user === user).length >= ARCHIVES_PER_USER_MAX)
+  constructor(readonly user: string) {
+    if (inProgress.size >= ARCHIVES_MAX || slotsOf(user).length >= ARCHIVES_PER_USER_MAX)
       throw busy(`${ARCHIVES_MAX} ZIP files at a time, and ${ARCHIVES_PER_USER_MAX} per user`);
     inProgress.add(this);
   }
 
   reserve(keys: number): void {
-    if ([...inProgress].reduce((sum, slot) => sum + slot.keys, keys) > KEYS_MAX) throw busy(`ZIP files of ${KEYS_MAX} keys at a time`);
+    const total = (slots: Iterable<ArchiveSlot>): number => [...slots].reduce((sum, slot) => sum + slot.keys, keys);
+    if (total(inProgress) > KEYS_OF_ALL_MAX || total(slotsOf(this.user)) > KEYS_MAX)
+      throw busy(`ZIP files of ${KEYS_OF_ALL_MAX} keys at a time, and ${KEYS_MAX} per user`);
     this.keys += keys;
   }
 
   release(): void {
     inProgress.delete(this);
   }
+}
+
+function slotsOf(user: string): ArchiveSlot[] {
+  return [...inProgress].filter((slot) => slot.user === user);
 }
 
 function busy(limit: string): S3Error {
