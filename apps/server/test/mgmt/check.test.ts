@@ -102,7 +102,9 @@ describe('detection', () => {
       return detect(pool({ ...clues, 0: corrupt })).map(({ message, choices }) => `${message}. ${choices[0].text}`);
     };
     expect(given(1, 2)).toEqual([expect.stringMatching(/wrong checksum\. Drop the replica on rank 0/)]);
-    expect(given(1)).toEqual([expect.stringMatching(/1 remain\. Restore .* on rank 1/)]);
+    expect(given(1)).toEqual([expect.stringMatching(/1 remain; the most recent intact one lacks .* Restore .* on rank 1/)]);
+    const [behind] = detect(pool({ 0: corrupt, 1: clue(1, {}, {}, 99), 2: withoutReplica(2) }));
+    expect(behind?.message).toMatch(/1 remain$/);
     expect(given()).toEqual([expect.stringMatching(/only a corrupt one.* Restore .* on rank 0/)]);
   });
 

@@ -109,6 +109,15 @@ describe('the plan of a recovery', () => {
     }
   });
 
+  it('says what a corrupt replica costs, whether it is used or not', () => {
+    const intact = stored(1);
+    const corrupt = { ...intact, replica: { ...intact.replica!, lastIndex: 99 }, replicaDamage: 'wrong checksum' };
+    const text = (...survivors: Survivor[]) => JSON.stringify(plan(survivors));
+    expect(text(survivor(0, corrupt), survivor(1, intact))).toMatch(/loses the latest changes .* no intact replica/);
+    expect(text(survivor(0, corrupt), survivor(1, intact), survivor(2, intact))).not.toMatch(/loses|last one/);
+    expect(text(survivor(0, corrupt))).toMatch(/is corrupt: wrong checksum; it is the last one, so check/);
+  });
+
   it('repeats an interrupted run without force, even if the services have a quorum by now', () => {
     const { record } = plan([survivor(2, stored(1))]);
     const again = plan([survivor(2, stored(1, MAP, [2]))], system({ record: record! }), true);

@@ -34,7 +34,7 @@ export interface ServiceView {
   readonly obsoleteRanks: readonly number[];
   /** The highest term that any rank has seen a leader in. */
   readonly knownTerm: number;
-  /** Ranks have seen a newer map or leader than this replica: it lacks committed changes. */
+  /** It lacks committed changes: ranks have seen a newer map or leader, or there is no majority and a corrupt replica has a longer log. */
   readonly isOutdated: boolean;
 }
 
@@ -57,6 +57,7 @@ function viewWithout(obsoleteRanks: readonly number[], all: PoolEvidence['clues'
   // An engine opens a corrupt replica only if the service has no other.
   const opens = (rank: number): boolean => !isCorrupt(rank) || best.members.length === 1;
   const present = best.members.filter(({ rank, generation }) => clues.get(rank)?.replica?.generation === generation && opens(rank));
+  const trailsCorrupt = !isMajority(present, best.members) && replicas.some((other) => compareLogs(other, best) > 0);
   return {
     rank: best.rank,
     metadata: best.metadata,
@@ -65,7 +66,7 @@ function viewWithout(obsoleteRanks: readonly number[], all: PoolEvidence['clues'
     voters: present.map(({ rank }) => rank),
     obsoleteRanks,
     knownTerm,
-    isOutdated: newest.version > best.metadata.map.version || knownTerm > best.term,
+    isOutdated: newest.version > best.metadata.map.version || knownTerm > best.term || trailsCorrupt,
   };
 }
 
@@ -76,7 +77,11 @@ function compareLogs(a: ReplicaClue, b: ReplicaClue): number {
 
 /** Whether the service can elect a leader that has every committed change. */
 export function hasQuorum({ voters, members, isOutdated }: ServiceView): boolean {
-  return 2 * voters.length > members.length && !isOutdated;
+  return isMajority(voters, members) && !isOutdated;
+}
+
+function isMajority(voters: readonly unknown[], members: readonly unknown[]): boolean {
+  return 2 * voters.length > members.length;
 }
 
 /** Ranks with the files of a replica, readable or not. */

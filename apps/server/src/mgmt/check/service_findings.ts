@@ -66,7 +66,7 @@ function noQuorum(evidence: PoolEvidence, service: ServiceView): Finding {
   const awaited = members.filter((member) => !evidence.inspectedRanks.includes(member) && !evidence.excludedRanks.includes(member));
   const message = [
     `The pool service has replicas on ranks ${text(members)}, of which ${voters.length} remain`,
-    ...(isOutdated ? ['the most recent one lacks committed changes'] : []),
+    ...(isOutdated ? ['the most recent intact one lacks committed changes'] : []),
     ...(evidence.clues.get(rank)?.replicaDamage === undefined
       ? []
       : [`only a corrupt one can be restored, on rank ${rank}: check the pool's containers and snapshots afterwards`]),
