@@ -210,6 +210,28 @@ describe('on three ranks', () => {
       await expectNoLeak('ended');
     });
 
+    it('frees such a part also if it was still arriving at the snapshot', async () => {
+      await dfsContCreate(site.pool, { label: 'arriving' });
+      await withFiles('arriving', ({ container, fs }) =>
+        withKeys(container, async (keys) => {
+          async function* data(meanwhile?: () => Promise<unknown>) {
+            yield HALF;
+            await meanwhile?.();
+            yield HALF;
+          }
+          const upload = await keys.createUpload('upload', ROOT, '');
+          const part = { number: 1, size: 2 * HALF.length, note: () => '' };
+          await keys.putPart(upload, { ...part, data: data() });
+          // A part that replaces another gets a file of its own, which is an orphan until the part is recorded.
+          await keys.putPart(upload, { ...part, data: data(() => container.createSnapshot({ name: 'one' })) });
+          const value = JSON.stringify({ ...upload, version: 1, isEnded: true });
+          await fs.shared.update(undefined, 'uploads', [{ akey: upload.id, type: 'single', value }]);
+        }),
+      );
+      await site.done('container rollback tank arriving --snap one --force');
+      await expectNoLeak('arriving');
+    });
+
     it('brings an empty key back with its annotation', async () => {
       await site.using('home', (container) =>
         withKeys(container, async (keys) => {

@@ -38,22 +38,22 @@ export async function treeChanges(
   const changed = await dataChanges(logged, first, second);
   const [before, after] = [await entriesOf(changed, from), await entriesOf(changed, to)];
   const [namedBefore, namedAfter] = [idsOf(before), idsOf(after)];
+  const isData = (id: string): boolean => namedAfter.has(id) || second.uploading.has(id);
   const removed: StoredKey[] = second.orphansBeyond(first).map(({ oid }) => ({ oid }));
   const ofOrphans = new Map(logged.filter(({ oid }) => first.orphanOf(oid)).map((object) => [objectIdToString(object.oid), object]));
   for (const { oid, records } of first.orphansBeyond(second)) {
     const id = objectIdToString(oid);
-    const [isData, written] = [namedAfter.has(id) || second.uploading.has(id), ofOrphans.get(id)];
+    const written = ofOrphans.get(id);
     if (from.at) {
-      if (isData) changed.push({ oid, dkeys: undefined });
+      if (isData(id)) changed.push({ oid, dkeys: undefined });
       else removed.push({ oid });
-    } else if (isData) {
+    } else if (isData(id)) {
       if (written) changed.push(written);
       removed.push(...records);
-    } else if (records.length === 0) {
-      // Only the record of its upload names it, which the second state lacks.
-      removed.push({ oid });
     }
   }
+  // Only the record of an ended upload names these, and the second state replaces that record.
+  for (const [id, { oid, records }] of from.at ? [] : first.orphans) if (records.length === 0 && !isData(id)) removed.push({ oid });
   const live = new Map<string, ObjectId>();
   await forEachLimit(changed, QUERIES_IN_FLIGHT, async ({ oid }) => {
     const id = objectIdToString(oid);
