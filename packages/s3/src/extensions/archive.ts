@@ -18,8 +18,9 @@ const namesSchema = z.array(z.string().min(1)).min(1);
 interface Contents {
   readonly files: string[];
   readonly directories: { readonly key: string; readonly mtime: Date }[];
-  /** The keys that the caller can list, and not read. */
-  readonly unreadable: string[];
+  /** The number of keys that the caller can list, and not read. */
+  unreadable: number;
+  firstUnreadable?: string;
   bytes: number;
 }
 
@@ -34,11 +35,11 @@ export async function getArchive(call: BucketCall): Promise<void> {
     const finding = contentsOf(call, prefix, selected);
     const isDryRun = exchange.query.has('dry-run');
     const contents = await (isDryRun ? exchange.keepAlive(finding) : finding);
-    const { files, directories, bytes, unreadable } = contents;
+    const { files, directories, bytes, unreadable, firstUnreadable } = contents;
     slot.reserve(files.length + directories.length);
     if (!isDryRun) return await send(call, directory, contents);
-    const FirstUnreadable = unreadable[0] && uriEncode(unreadable[0], true);
-    exchange.sendXml('ZipSummary', { Files: files.length, Size: bytes, Unreadable: unreadable.length, FirstUnreadable });
+    const FirstUnreadable = firstUnreadable && uriEncode(firstUnreadable, true);
+    exchange.sendXml('ZipSummary', { Files: files.length, Size: bytes, Unreadable: unreadable, FirstUnreadable });
   } finally {
     slot.release();
   }
@@ -65,19 +66,19 @@ function parseNames(text: string): string[] {
 }
 
 async function contentsOf(call: BucketCall, prefix: string, selected: readonly string[] | undefined): Promise<Contents> {
-  const contents: Contents = { files: [], directories: [], unreadable: [], bytes: 0 };
-  const { files, directories, unreadable } = contents;
+  const contents: Contents = { files: [], directories: [], unreadable: 0, bytes: 0 };
+  const { files, directories } = contents;
   for (const key of selected ?? [prefix]) {
     let isFound = false;
     for await (const info of keysOf(call, key, selected !== undefined && !key.endsWith('/'))) {
       isFound = true;
-      if (files.length + directories.length + unreadable.length === KEYS_MAX)
+      if (files.length + directories.length + contents.unreadable === KEYS_MAX)
         throw new S3Error('InvalidRequest', `A ZIP file holds at most ${KEYS_MAX} keys. Select fewer, or use an S3 client.`);
       if (info.key.endsWith('/')) directories.push({ key: info.key, mtime: lastModifiedOf(info) });
       else if (await call.access.mayRead(info, recordOf(info))) {
         files.push(info.key);
         contents.bytes += info.size;
-      } else unreadable.push(info.key);
+      } else if (contents.unreadable++ === 0) contents.firstUnreadable = info.key;
     }
     if (selected && !isFound) throw new S3Error('NoSuchKey', `${key} does not exist, or holds nothing that you can list.`);
   }
@@ -104,7 +105,7 @@ async function send(call: BucketCall, directory: string, contents: Contents): Pr
   const headers = {
     'content-type': 'application/zip',
     'content-disposition': `attachment; filename*=UTF-8''${uriEncode(name)}`,
-    'x-daos-unreadable': contents.unreadable.length,
+    'x-daos-unreadable': contents.unreadable,
   };
   const sending = exchange.stream(200, headers, zip.output);
   const filling = fill(zip, call, directory, contents).catch((error: unknown) => void zip.output.destroy(error as Error));

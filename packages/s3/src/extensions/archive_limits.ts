@@ -1,6 +1,6 @@
 import { S3Error } from '../errors.js';
 
-/** Of one user's ZIP files in progress. Each key takes about 3 KiB of memory until its file ends. */
+/** Of one user's ZIP files in progress. Each key takes 3 to 5 KB of memory until its file ends. */
 export const KEYS_MAX = 150_000;
 const KEYS_OF_ALL_MAX = 180_000;
 const ARCHIVES_MAX = 8;
