@@ -64,6 +64,8 @@ export interface RdbClue {
   readonly replicas: readonly RdbReplicaId[];
   /** Its state does not match its checksum, so it is of use only if no other replica is left. */
   readonly isCorrupt?: boolean;
+  /** It is corrupt and has peers, so `open` fails. */
+  readonly isRefused?: boolean;
 }
 
 /** What became of a change of replicas: those that it did not get to, beginning with the one that failed. */
@@ -163,6 +165,7 @@ export class RdbReplica implements RdbEndpoint {
         baseTerm: base.term,
         replicas: store.members().map(replicaIdOf),
         ...(store.isCorrupt && { isCorrupt: true }),
+        ...(store.isRefused && { isRefused: true }),
       };
     });
   }
@@ -221,7 +224,7 @@ export class RdbReplica implements RdbEndpoint {
     return this.replicas().map(({ rank }) => rank);
   }
 
-  logEnd(): Pick<RdbClue, 'term' | 'lastTerm' | 'lastIndex'> {
+  logEnd(): Pick<RdbClue, 'term' | 'lastTerm' | 'lastIndex' | 'isRefused'> {
     const { term: lastTerm, index: lastIndex } = this.node.lastEntry;
     return { term: this.term, lastTerm, lastIndex };
   }

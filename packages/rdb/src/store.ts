@@ -56,6 +56,8 @@ const log = getLogger('rdb');
 export class RdbStore implements RdbStorage {
   /** Its rows did not match their checksum when it was opened. */
   isCorrupt = false;
+  /** It opens only to be salvaged. */
+  isRefused = false;
   private readonly rows: readonly [Table, Table];
   private live: number;
   private applied: number;
@@ -221,7 +223,8 @@ export class RdbStore implements RdbStorage {
     this.isCorrupt = sumOf(this.liveRows) !== this.sum;
     if (!this.isCorrupt) return;
     const problem = `the state of RDB replica ${path} does not match its checksum`;
-    if (!isSalvaging && this.members().length !== 1) throw new DaosError('CSUM', problem);
+    this.isRefused = this.members().length !== 1;
+    if (this.isRefused && !isSalvaging) throw new DaosError('CSUM', problem);
     log.error(`${problem}; if there is no other replica, check the containers and snapshots of its pool, and copy them to a new pool`);
   }
 

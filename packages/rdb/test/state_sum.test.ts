@@ -91,10 +91,11 @@ describe('a flipped bit in the stored state', () => {
     await copyToGroup();
     expect(await RdbReplica.glance(db)).not.toHaveProperty('isCorrupt');
     await edit(db.path, 'rows2', flipped);
-    expect(await RdbReplica.glance(db)).toMatchObject({ lastIndex: BASE.index, isCorrupt: true });
+    expect(await RdbReplica.glance(db)).toMatchObject({ lastIndex: BASE.index, isCorrupt: true, isRefused: true });
     await RdbReplica.dictate(db);
     await reopen(db);
     expect(errors).toHaveLength(3);
+    expect(await RdbReplica.glance(db)).not.toHaveProperty('isRefused');
   });
 
   it('of the only replica is logged at each start', async () => {

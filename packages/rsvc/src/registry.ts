@@ -95,13 +95,10 @@ export class RsvcRegistry<L extends RsvcLeader> {
       const path = this.kind.locate(id);
       const running = this.services.get(id);
       if (running || !RdbReplica.exists(path)) return running?.rdb.logEnd();
-      const clue = await RdbReplica.glance({ path, uuid: id }).catch((error: unknown) => {
+      return RdbReplica.glance({ path, uuid: id }).catch((error: unknown) => {
         if (!isDaosError(error, 'DF_INVAL')) throw error;
         return undefined;
       });
-      // Callers choose a replica by this.
-      if (clue?.isCorrupt && clue.replicas.length > 1) throw new DaosError('CSUM', `the replica of ${this.kind.name(id)} is corrupt`);
-      return clue;
     });
   }
 

@@ -69,7 +69,7 @@ function imageOf(system: PoolSystem, pool: Uuid, replica: ReturnType<RdbReplica[
     witnessed: [...witnessed].map(([rank, mark]) => ({ rank, mark })),
     mapVersion: map?.version ?? 0,
     term: Math.max(record?.term ?? 0, replica?.term ?? 0),
-    log: replica && { term: replica.lastTerm, index: replica.lastIndex },
+    log: replica && !replica.isRefused ? { term: replica.lastTerm, index: replica.lastIndex } : undefined,
     leading: leader && { problem: leader.problem },
   };
 }
