@@ -102,10 +102,22 @@ describe('detection', () => {
       return detect(pool({ ...clues, 0: corrupt })).map(({ message, choices }) => `${message}. ${choices[0].text}`);
     };
     expect(given(1, 2)).toEqual([expect.stringMatching(/wrong checksum\. Drop the replica on rank 0/)]);
-    expect(given(1)).toEqual([expect.stringMatching(/1 remain; the most recent intact one lacks .* Restore .* on rank 1/)]);
+    expect(given(1)).toEqual([expect.stringMatching(/1 remain; the most recent intact one may lack .* Restore .* on rank 1/)]);
     const [behind] = detect(pool({ 0: corrupt, 1: clue(1, {}, {}, 99), 2: withoutReplica(2) }));
     expect(behind?.message).toMatch(/1 remain$/);
     expect(given()).toEqual([expect.stringMatching(/only a corrupt one.* Restore .* on rank 0/)]);
+  });
+
+  it('prefers a corrupt replica to the remains of one that has left the service', () => {
+    const corrupt = clue(0, { replicaDamage: 'wrong checksum' }, {}, 5000);
+    const first = (...members: { rank: number; generation: number }[]) => {
+      const replica = { ...corrupt.replica!, members: [{ rank: 0, generation: 1 }, ...members] };
+      return detect(pool({ 0: { ...corrupt, replica }, 1: withoutReplica(1), 2: clue(2) }))[0]?.choices[0].text;
+    };
+    expect(first()).toBe('Retire the replica on rank 2');
+    expect(first({ rank: 1, generation: 2 })).toMatch(/^Restore .* on rank 0/);
+    expect(first({ rank: 2, generation: 9 })).toMatch(/^Restore .* on rank 0/);
+    expect(first({ rank: 2, generation: 3 })).toMatch(/^Restore .* on rank 2/);
   });
 
   it('prefers a restored service to the longer log of a fenced rank, unless that is the only replica left', () => {

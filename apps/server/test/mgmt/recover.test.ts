@@ -113,9 +113,9 @@ describe('the plan of a recovery', () => {
     const intact = stored(1);
     const corrupt = { ...intact, replica: { ...intact.replica!, lastIndex: 99 }, replicaDamage: 'wrong checksum' };
     const text = (...survivors: Survivor[]) => JSON.stringify(plan(survivors));
-    expect(text(survivor(0, corrupt), survivor(1, intact))).toMatch(/loses the latest changes .* no intact replica/);
-    expect(text(survivor(0, corrupt), survivor(1, intact), survivor(2, intact))).not.toMatch(/loses|last one/);
-    expect(text(survivor(0, corrupt))).toMatch(/is corrupt: wrong checksum; it is the last one, so check/);
+    expect(text(survivor(0, corrupt), survivor(1, intact))).toMatch(/may lose the latest changes .* no intact replica/);
+    expect(text(survivor(0, corrupt), survivor(1, intact), survivor(2, intact))).not.toMatch(/ lose|none is intact/);
+    expect(text(survivor(0, corrupt))).toMatch(/is damaged: wrong checksum; none is intact, so check/);
   });
 
   it('repeats an interrupted run without force, even if the services have a quorum by now', () => {

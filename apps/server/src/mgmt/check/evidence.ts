@@ -19,7 +19,7 @@ export interface PoolEvidence {
   readonly takenLabels: readonly string[];
 }
 
-/** A pool service as its most recent replica describes it, which is a corrupt one only if none is intact. */
+/** A pool service as its most recent replica describes it, which is a corrupt one only if no member is intact. */
 export interface ServiceView {
   /** Rank of that replica. */
   readonly rank: number;
@@ -34,7 +34,7 @@ export interface ServiceView {
   readonly obsoleteRanks: readonly number[];
   /** The highest term that any rank has seen a leader in. */
   readonly knownTerm: number;
-  /** It lacks committed changes: ranks have seen a newer map or leader, or there is no majority and a corrupt replica has a longer log. */
+  /** It may lack committed changes: ranks have seen a newer map or leader, or it is of a minority and trails a corrupt replica. */
   readonly isOutdated: boolean;
 }
 
@@ -49,15 +49,19 @@ function viewWithout(obsoleteRanks: readonly number[], all: PoolEvidence['clues'
     replica?.metadata ? [{ ...replica, rank, metadata: replica.metadata }] : [],
   );
   const isCorrupt = (rank: number): boolean => clues.get(rank)?.replicaDamage !== undefined;
-  const [best] = replicas.sort((a, b) => Number(isCorrupt(a.rank)) - Number(isCorrupt(b.rank)) || compareLogs(b, a) || a.rank - b.rank);
-  if (!best) return undefined;
+  const [latest] = replicas.sort((a, b) => compareLogs(b, a) || Number(isCorrupt(a.rank)) - Number(isCorrupt(b.rank)) || a.rank - b.rank);
+  if (!latest) return undefined;
+  // The files of a replica that has left the service can be of any age.
+  const isCandidate = (one: typeof latest): boolean =>
+    one === latest || latest.members.some(({ rank, generation }) => rank === one.rank && generation === one.generation);
+  const best = replicas.find((one) => isCandidate(one) && !isCorrupt(one.rank)) ?? latest;
   const known = [...clues.values()].flatMap((clue) => clue.known ?? []);
   const newest = known.reduce((map, other) => (other.map.version > map.version ? other.map : map), best.metadata.map);
   const knownTerm = Math.max(0, ...known.map(({ term }) => term));
   // An engine opens a corrupt replica only if the service has no other.
   const opens = (rank: number): boolean => !isCorrupt(rank) || best.members.length === 1;
   const present = best.members.filter(({ rank, generation }) => clues.get(rank)?.replica?.generation === generation && opens(rank));
-  const trailsCorrupt = !isMajority(present, best.members) && replicas.some((other) => compareLogs(other, best) > 0);
+  const trailsCorrupt = !isMajority(present, best.members) && compareLogs(latest, best) > 0;
   return {
     rank: best.rank,
     metadata: best.metadata,

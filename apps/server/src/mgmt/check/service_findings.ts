@@ -66,7 +66,7 @@ function noQuorum(evidence: PoolEvidence, service: ServiceView): Finding {
   const awaited = members.filter((member) => !evidence.inspectedRanks.includes(member) && !evidence.excludedRanks.includes(member));
   const message = [
     `The pool service has replicas on ranks ${text(members)}, of which ${voters.length} remain`,
-    ...(isOutdated ? ['the most recent intact one lacks committed changes'] : []),
+    ...(isOutdated ? ['the most recent intact one may lack committed changes'] : []),
     ...(evidence.clues.get(rank)?.replicaDamage === undefined
       ? []
       : [`only a corrupt one can be restored, on rank ${rank}: check the pool's containers and snapshots afterwards`]),
@@ -127,7 +127,7 @@ function lostReplicas({ clues, inspectedRanks }: PoolEvidence, { members, voters
         class: Class.CIC_POOL_LESS_SVC_WITH_QUORUM,
         phase,
         rank,
-        message: `The replica of the pool service on rank ${rank} is ${damage === undefined ? 'missing' : `unreadable: ${damage}`}`,
+        message: `The replica of the pool service on rank ${rank} is ${damage === undefined ? 'missing' : `damaged: ${damage}`}`,
         choices: [{ action: Action.CIA_DISCARD, text: `Drop the replica on rank ${rank}, so that the service replaces it`, steps }, IGNORE],
       };
     });

@@ -18,7 +18,7 @@ export interface PoolOutlook {
   readonly losses: readonly string[];
   /** Data with redundancy is lost. */
   readonly exceedsRedundancy: boolean;
-  /** Replicas that are corrupt, unreadable or missing, by rank. */
+  /** Replicas that are damaged or missing, by rank. */
   readonly problems: readonly { readonly rank: number; readonly text: string }[];
 }
 
@@ -37,10 +37,10 @@ export function poolOutlook({ record, ranks, fencedRanks, stored }: PoolFacts): 
   const counted = [...stored].filter(([rank]) => ranks.includes(rank) && !fencedRanks.includes(rank));
   const clues = new Map(counted.map(([rank, pool]) => [rank, { ...pool, shards: [], containers: [] }]));
   const service = serviceView({ clues, fencedRanks: [] });
-  const problems = counted.flatMap(([rank, { replica, replicaDamage }]) => {
+  const problems = counted.flatMap(([rank, { replicaDamage }]) => {
     const isMissing = service?.members.includes(rank) && !service.voters.includes(rank);
-    const advice = rank === service?.rank ? "; it is the last one, so check the pool's containers and snapshots afterwards" : '';
-    const fault = replicaDamage === undefined ? isMissing && 'missing' : `${replica ? 'corrupt' : 'unreadable'}: ${replicaDamage}${advice}`;
+    const advice = rank === service?.rank ? "; none is intact, so check the pool's containers and snapshots afterwards" : '';
+    const fault = replicaDamage === undefined ? isMissing && 'missing' : `damaged: ${replicaDamage}${advice}`;
     return fault ? { rank, text: `its replica of the service of pool ${name} is ${fault}` } : [];
   });
   const lost = (whyLost: string): PoolOutlook => {
@@ -82,7 +82,7 @@ function lossesOf(
   const losses = [
     redundant.length > 0 && `pool ${name} loses data of ${containersText(redundant)}, whose redundancy does not cover the loss of ${ranks}`,
     plain.length > 0 && `pool ${name} loses the data without redundancy that ${containersText(plain)} had on ${ranks}`,
-    isOutdated && `pool ${name} loses the latest changes to its containers and snapshots, which no intact replica of its service has`,
+    isOutdated && `pool ${name} may lose the latest changes to its containers and snapshots, which no intact replica of its service has`,
   ];
   return { losses: losses.filter((loss) => loss !== false), exceedsRedundancy: redundant.length > 0 };
 }
