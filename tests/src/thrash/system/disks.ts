@@ -8,7 +8,8 @@ import type { Configuration } from '../plan.js';
 import { runTool } from './host.js';
 
 const MIB = 2 ** 20;
-const DEVICE_GIB = 1;
+/** For both pools, and for the growth of one. */
+const GIB_PER_TARGET = 1;
 /** It can be formatted, but holds no shard. */
 const SMALL_DEVICE_BYTES = 48 * MIB;
 
@@ -67,7 +68,7 @@ export class Disks {
     const { devices, deviceClass } = this.configuration;
     const newSlot = (_: unknown, i: number): Slot => new Slot(join(this.dir, `slot${engine}.${i}`), this.blank());
     const slots = (this.slots[engine] ??= Array.from({ length: devices }, newSlot));
-    return { class: deviceClass, bdev_list: slots.map(({ path }) => path), ...(deviceClass === 'file' && { bdev_size: DEVICE_GIB }) };
+    return { class: deviceClass, bdev_list: slots.map(({ path }) => path), ...(deviceClass === 'file' && { bdev_size: this.deviceGib }) };
   }
 
   blank(): Disk {
@@ -103,7 +104,12 @@ export class Disks {
     return join(this.dir, `disk${this.made++}`);
   }
 
-  private attach(image: string, bytes = DEVICE_GIB * 1024 * MIB): LoopDevice {
+  private get deviceGib(): number {
+    const { targets, devices } = this.configuration;
+    return Math.ceil(targets / devices) * GIB_PER_TARGET;
+  }
+
+  private attach(image: string, bytes = this.deviceGib * 1024 * MIB): LoopDevice {
     const loop = new LoopDevice(image, bytes);
     this.loops.push(loop);
     return loop;
