@@ -30,7 +30,7 @@ export async function oldCheckout(commit: string, { isBundled }: { isBundled: bo
   await mkdir(CACHE, { recursive: true });
   const partial = await mkdtemp(`${directory}.partial-`);
   try {
-    const child = spawn('sh', ['-ec', recipe, WORKSPACE], { cwd: partial, stdio: 'inherit', env: outsideNx() });
+    const child = spawn('sh', ['-ec', recipe, WORKSPACE], { cwd: partial, stdio: ['ignore', 'ignore', 'inherit'], env: outsideNx() });
     const [status] = (await once(child, 'close')) as [number | null];
     if (status !== 0) throw new Error(`commit ${commit} could not be built: see the output above; the clone needs its history`);
     await rename(partial, directory);
