@@ -58,7 +58,7 @@ export class LogState {
 
   /** Whether it exists depends on a transaction that is not decided: one that brings it, or one that punches it. */
   get isUndecided(): boolean {
-    return this.uncommitted !== 0n || (this.create !== 0n && !this.exists && this.create > this.punch.epoch);
+    return this.uncommitted !== 0n || (this.create !== 0n && !this.exists && !this.punch.hides(this.create, this.createMinor));
   }
 
   /** An open transaction punches this level, or one above, later than the newest punch that counts. */

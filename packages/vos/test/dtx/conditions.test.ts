@@ -197,3 +197,35 @@ describe('punches and open transactions', () => {
     expect(await object.getExtent(EPOCH_MAX, 0, 10)).toBe('a........c');
   });
 });
+
+describe('a key that one transaction has punched and written, and that is written again above an open punch', () => {
+  const other = { a: bytes('other') };
+
+  async function openPunch(level: 'dkey' | 'akey') {
+    const replacing = begin(10n, { isSolo: true, isResolved: true, modificationCount: 3 });
+    await object.punch(10n, level, replacing);
+    await object.put(10n, 'value', replacing);
+    await object.put(10n, 'other', replacing, other);
+    const open = begin(20n, { isResolved: true });
+    await object.punch(20n, level, open);
+    await object.put(25n, 'newest', solo(25n));
+    return () => container.dtxAbort(idOf(open), 20n);
+  }
+
+  it.each(['dkey', 'akey'] as const)('is not taken for absent by a condition on its %s', async (level) => {
+    const abort = await openPunch(level);
+    const insert = async (epoch: bigint) =>
+      object.put(epoch, 'second', solo(epoch), { flags: level === 'dkey' ? Cond.DKEY_INSERT : Cond.AKEY_INSERT });
+    await expect(insert(30n)).rejects.toThrow('DER_INPROGRESS');
+    await abort();
+    await expect(insert(40n)).rejects.toThrow('DER_EXIST');
+  });
+
+  it('keeps its dkey when the only other akey is punched', async () => {
+    const abort = await openPunch('akey');
+    await expect(async () => object.punch(30n, 'akey', solo(30n), other)).rejects.toThrow('DER_INPROGRESS');
+    await abort();
+    await object.punch(40n, 'akey', solo(40n), other);
+    expect(await object.get(50n)).toBe('newest');
+  });
+});
