@@ -1,9 +1,18 @@
+import type { KvObject } from '@daos/client';
 import { isDaosError } from '@daos/common';
 
 import { NO_SPACE } from '../../model/conditions.js';
 import type { Operation } from '../operation.js';
 
 const DESTROY_MS_MAX = 240_000;
+
+/** The short deadline ends the wait for space. The exclusion of a failed device takes longer, so that gets the usual one. */
+async function put(kv: KvObject, key: string, value: Buffer): Promise<void> {
+  await kv.put(key, value, { timeoutMs: 3000 }).catch((error: unknown) => {
+    if (!isDaosError(error, 'NVME_IO')) throw error;
+    return kv.put(key, value);
+  });
+}
 
 /** Another container takes the pool's free space. */
 export const fullPool: Operation = {
@@ -21,7 +30,7 @@ export const fullPool: Operation = {
       const kv = await filler.kvCreate({ class: isRedundant ? 'RP_2GX' : 'SX' });
       for (const value of [Buffer.alloc(1 << 20), Buffer.alloc(1 << 16)]) {
         try {
-          for (;;) await kv.put(String(world.nextStamp()), value, { timeoutMs: 3000 });
+          for (;;) await put(kv, String(world.nextStamp()), value);
         } catch (error) {
           if (!isDaosError(error, 'NOSPACE', 'TIMEDOUT')) throw error;
         }
