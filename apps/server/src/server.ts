@@ -13,8 +13,8 @@ import {
   type ControlLog,
 } from '@daos/control';
 import { MetricsEndpoint } from '@daos/control/metrics_endpoint';
-import { isDaosError } from '@daos/common';
-import { DrpcModule, DrpcServer, drpcCall } from '@daos/drpc';
+import { DaosError, isDaosError } from '@daos/common';
+import { DrpcLostError, DrpcModule, DrpcServer, drpcCall } from '@daos/drpc';
 import { cgroupLimits, errorMessage } from '@daos/gurt';
 import { unaryMethod } from '@daos/proto';
 import { CtlSvcService } from '@daos/proto/ctl/control';
@@ -444,6 +444,9 @@ async function callEngine(
     return await drpcCall(path, module, method, body, options);
   } catch (error) {
     if (isDaosError(error, 'UNREACH')) throw Object.assign(faultDataPlaneNotStarted(), { cause: error });
-    throw error;
+    if (!(error instanceof DrpcLostError)) throw error;
+    // Not DER_UNREACH, which clients retry: a request that ends an engine would end one after the other.
+    const remedy = 'the request may have been executed: check that, and repeat it if necessary';
+    throw new DaosError('CANCELED', `the engine at ${path} stopped before it replied; ${remedy}`, { cause: error });
   }
 }

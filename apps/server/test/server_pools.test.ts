@@ -85,7 +85,9 @@ describe('pools', () => {
       properties: labelProp('tank'),
       tierBytes: [GIB / 8n, 0n],
     });
-    await expect(system.client.transport.call(system.address, CREATE, message, { timeoutMs: 10_000 })).rejects.toThrow();
+    await expect(system.client.transport.call(system.address, CREATE, message, { timeoutMs: 10_000 })).rejects.toThrow(
+      /DER_CANCELED.*the request may have been executed/,
+    );
     system.tell('create_crashes', false);
     await system.waitJoined();
     await system.waitFor(async () => (await poolList(system.client, { noQuery: true })).pools.length === 0);

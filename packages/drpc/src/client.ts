@@ -17,6 +17,9 @@ export interface DrpcCallOptions {
   readonly signal?: AbortSignal | undefined;
 }
 
+/** The connection broke during a call, so its outcome is unknown. */
+export class DrpcLostError extends DaosError {}
+
 interface Pending {
   readonly sequence: bigint;
   resolve(response: DrpcResponse): void;
@@ -112,7 +115,7 @@ export class DrpcClient {
 
   private lost(error: Error | undefined): DaosError {
     const why = error ? `: ${error.message}` : '';
-    return new DaosError('IO', `${this.path} closed the connection before responding${why}`, { cause: error });
+    return new DrpcLostError('IO', `${this.path} closed the connection before responding${why}`, { cause: error });
   }
 
   private fail(error: Error): void {
