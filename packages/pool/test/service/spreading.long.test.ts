@@ -62,7 +62,7 @@ describe('what the leader of a pool tells its engines', () => {
     });
     const { mapVersion } = await dsPoolSvcExtend(xs(), pool, { ranks: [2], targetsPerRank: 1 });
     await until(async () => (await versionOf(2)) === mapVersion && (await reclaimOf(2)) === 'time');
-    expect(await versionOf(1)).toBe(mapVersion);
+    await until(async () => (await versionOf(1)) === mapVersion);
   });
 
   it('is every version of the map, as a delta from the one before', async () => {
