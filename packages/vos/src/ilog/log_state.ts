@@ -37,9 +37,12 @@ export class LogState {
   /** Newest entry of an open transaction that could bring this level into being; 0: none. */
   uncommitted: Epoch = 0n;
   isEmpty = true;
+  /** An open transaction decides whether a level above exists. */
+  private isParentUndecided = false;
 
   /** Begins below `parent`, whose punches are in force here, too. */
   reset(parent: LogState | undefined): this {
+    this.isParentUndecided = parent !== undefined && (parent.exists ? parent.isParentUndecided : parent.isUndecided);
     this.create = 0n;
     this.punch = parent?.punch ?? NO_PUNCH;
     this.anyPunch = parent?.anyPunch ?? NO_PUNCH;
@@ -56,9 +59,10 @@ export class LogState {
     return create !== 0n && (create > anyPunch.epoch || (create === anyPunch.epoch && this.createMinor > anyPunch.minor));
   }
 
-  /** Whether it exists depends on a transaction that is not decided: one that brings it, or one that punches it. */
+  /** Whether it exists depends on a transaction that is not decided: one that brings it, or punches it or a level above. */
   get isUndecided(): boolean {
-    return this.uncommitted !== 0n || (this.create !== 0n && !this.exists && !this.punch.hides(this.create, this.createMinor));
+    if (this.uncommitted !== 0n) return true;
+    return this.exists ? this.isParentUndecided : this.create !== 0n && !this.punch.hides(this.create, this.createMinor);
   }
 
   /** An open transaction punches this level, or one above, later than the newest punch that counts. */
@@ -77,6 +81,7 @@ export class LogState {
     this.uncertainCreate = other.uncertainCreate;
     this.uncommitted = other.uncommitted;
     this.isEmpty = other.isEmpty;
+    this.isParentUndecided = other.isParentUndecided;
     this.createMinor = other.createMinor;
     return this;
   }

@@ -229,3 +229,21 @@ describe('a key that one transaction has punched and written, and that is writte
     expect(await object.get(50n)).toBe('newest');
   });
 });
+
+it.each([
+  ['object', 'dkey', Cond.DKEY_INSERT],
+  ['object', 'akey', Cond.AKEY_INSERT],
+  ['dkey', 'akey', Cond.AKEY_INSERT],
+] as const)('above an open punch of its %s, a new %s is not taken for absent', async (punched, level, flags) => {
+  const fresh = level === 'dkey' ? { d: bytes('fresh') } : { a: bytes('fresh') };
+  await object.put(10n, 'old', solo(10n));
+  const open = begin(20n);
+  await object.punch(20n, punched, open);
+  await object.put(25n, 'first', solo(25n), fresh);
+  const insert = async (epoch: bigint) => object.put(epoch, 'second', solo(epoch), { ...fresh, flags });
+  await expect(insert(30n)).rejects.toThrow('DER_INPROGRESS');
+  await expect(async () => object.punch(35n, level, solo(35n), { ...fresh, flags: Cond.PUNCH })).rejects.toThrow('DER_INPROGRESS');
+  await container.dtxCommit([idOf(open)]);
+  await expect(insert(40n)).rejects.toThrow('DER_EXIST');
+  expect(await object.get(50n, undefined, fresh)).toBe('first');
+});
