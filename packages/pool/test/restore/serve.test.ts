@@ -1,8 +1,10 @@
+import { poolMapBuild } from '@daos/common';
 import { RdbReplica } from '@daos/rdb';
 import { RsvcRegistry } from '@daos/rsvc';
 import { jest } from '@jest/globals';
 
 import { serveRestores } from '../../src/ds/restore/serve.js';
+import { surveyPool } from '../../src/ds/restore/survey.js';
 import { POOL_RESTORE_SURVEY } from '../../src/restore_rpc.js';
 
 afterEach(() => jest.restoreAllMocks());
@@ -23,7 +25,10 @@ async function surveyed(clue: object): Promise<unknown> {
   return (await handlers.get(POOL_RESTORE_SURVEY)!({ input: { pool: 'tank' } })).output;
 }
 
-it('a rank with a corrupt replica takes part in a survey, and offers that replica only if it would open', async () => {
-  expect(await surveyed({ isCorrupt: true, isRefused: true })).toMatchObject({ term: 3, log: undefined });
+it('a corrupt replica with peers is neither chosen nor destroyed: the survey names the remedy', async () => {
+  const call = async () => ({ output: await surveyed({ isCorrupt: true, isRefused: true }) });
+  const map = poolMapBuild({ ranks: [1], targetsPerRank: 1 });
+  const system = { lookup: () => ({ map }), stopping: new AbortController(), caller: { call } };
+  await expect(surveyPool(system as never, 'tank', { absentRanks: [] })).rejects.toThrow(/needs rank 1 .*corrupt.*: restart it/);
   expect(await surveyed({ isCorrupt: true })).toMatchObject({ term: 3, log: { term: 2, index: 9 } });
 });

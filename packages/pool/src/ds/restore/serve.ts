@@ -23,6 +23,8 @@ export function serveRestores(system: PoolSystem): void {
       await services.stop(pool);
     }
     const replica = restores.isLeading(pool) ? undefined : await services.logEnd(pool);
+    // An acceptance destroys all replicas but one, and this one may be the most recent.
+    if (replica?.isRefused) throw new DaosError('CSUM', 'its replica of the pool service is corrupt');
     const { record } = system.lookup(pool);
     return { output: imageOf(system, pool, replica), data: record && record.mapVersion > mapVersion ? [record.map] : [] };
   });
@@ -69,7 +71,7 @@ function imageOf(system: PoolSystem, pool: Uuid, replica: ReturnType<RdbReplica[
     witnessed: [...witnessed].map(([rank, mark]) => ({ rank, mark })),
     mapVersion: map?.version ?? 0,
     term: Math.max(record?.term ?? 0, replica?.term ?? 0),
-    log: replica && !replica.isRefused ? { term: replica.lastTerm, index: replica.lastIndex } : undefined,
+    log: replica && { term: replica.lastTerm, index: replica.lastIndex },
     leading: leader && { problem: leader.problem },
   };
 }

@@ -58,6 +58,9 @@ function highestMarks(survey: Survey | undefined): Map<number, Epoch> {
 }
 
 function missing(pool: Uuid, rank: number, cause: DaosError): DaosError {
-  const remedy = `start it, or give its data up with dmg system exclude --ranks=${rank}`;
+  const remedy =
+    cause.der === 'CSUM'
+      ? 'restart it, which sets that replica aside, and repeat the command'
+      : `start it, or give its data up with dmg system exclude --ranks=${rank}`;
   return new DaosError('UNREACH', `pool ${pool} needs rank ${rank} (${cause.message}): ${remedy}`, { cause });
 }
