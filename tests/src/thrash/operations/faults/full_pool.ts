@@ -5,6 +5,11 @@ import { NO_SPACE } from '../../model/conditions.js';
 import type { Operation } from '../operation.js';
 
 const DESTROY_MS_MAX = 240_000;
+/** The small values only take what the large ones leave. If another fault ends those early, the whole pool would take them minutes. */
+const VALUES = [
+  { bytes: 1 << 20, countMax: Infinity },
+  { bytes: 1 << 16, countMax: 128 },
+];
 
 /** The short deadline ends the wait for space. The exclusion of a failed device takes longer, so that gets the usual one. */
 async function put(kv: KvObject, key: string, value: Buffer): Promise<void> {
@@ -28,14 +33,15 @@ export const fullPool: Operation = {
     try {
       await using filler = await pool.contOpen(label, { mode: 'rw' });
       const kv = await filler.kvCreate({ class: isRedundant ? 'RP_2GX' : 'SX' });
-      for (const value of [Buffer.alloc(1 << 20), Buffer.alloc(1 << 16)]) {
+      for (const { bytes, countMax } of VALUES) {
+        const value = Buffer.alloc(bytes);
         try {
-          for (;;) await put(kv, String(world.nextStamp()), value);
+          for (let count = 0; count < countMax; count++) await put(kv, String(world.nextStamp()), value);
         } catch (error) {
           if (!isDaosError(error, 'NOSPACE', 'TIMEDOUT')) throw error;
         }
       }
-      world.log('the pool is full');
+      world.log('the filler has stopped');
       await step.linger();
     } finally {
       await world.eventually(DESTROY_MS_MAX, async () => {
