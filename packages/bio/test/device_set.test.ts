@@ -187,10 +187,21 @@ it('reports and returns a device that became faulty while SMD was full', () => {
   const full = jest.spyOn(smd, 'transaction').mockImplementation(() => {
     throw new DaosError('NOSPACE');
   });
-  devices.setFaulty(OLD);
+  devices.get(OLD).declareFaulty('errors');
   expect(derOf(() => devices.retire(OLD))).toBe('NOSPACE');
   expect(devices.list()[0]).toMatchObject({ uuid: OLD, state: 'FAULTY', reported: 'EVICTED' });
   full.mockRestore();
   devices.retire(OLD);
   expect(devices.replace(OLD, OLD).state).toBe('SETUP');
+});
+
+it('acknowledges the order to set a device faulty only when a restart will remember it', async () => {
+  const full = jest.spyOn(smd, 'transaction').mockImplementation(() => {
+    throw new DaosError('NOSPACE');
+  });
+  expect(() => devices.setFaulty(OLD)).toThrow(/NOSPACE.*only until its engine restarts/);
+  await pollUntil(devices.get(OLD), 'OUT');
+  full.mockRestore();
+  devices.setFaulty(OLD);
+  expect(smdDevGetById(smd, OLD).state).toBe('FAULTY');
 });

@@ -52,7 +52,7 @@ export class DeviceSet {
       this.pluggedAgain(known);
       return known;
     }
-    const { smd, clock = systemClock, criteria, stallTimeoutMs, listener } = this.options;
+    const { clock = systemClock, criteria, stallTimeoutMs, listener } = this.options;
     const used = this.inSmd(device.uuid);
     const made = new BioDevice({
       ...device,
@@ -61,10 +61,7 @@ export class DeviceSet {
       ...(criteria && { criteria }),
       ...(stallTimeoutMs !== undefined && { stallTimeoutMs }),
       ...(listener && { listener }),
-      persistFaulty: (uuid) => {
-        // a device under repair may have lost its row to the one that replaces it
-        if (this.inSmd(uuid)) smdDevSetState(smd, uuid, 'FAULTY');
-      },
+      persistFaulty: (uuid) => this.storeFaulty(uuid),
     });
     this.devices.set(device.uuid, made);
     return made;
@@ -84,10 +81,17 @@ export class DeviceSet {
     return device;
   }
 
-  /** An administrator's order. DER_NONEXIST for a device that is not in use. */
+  /** An administrator's order. DER_NONEXIST for a device that is not in use. It takes effect even if SMD cannot store it, which throws. */
   setFaulty(uuid: Uuid): void {
     smdDevGetById(this.options.smd, uuid);
     this.get(uuid).declareFaulty('set faulty by an administrator');
+    try {
+      this.storeFaulty(uuid);
+    } catch (cause) {
+      if (!(cause instanceof DaosError)) throw cause;
+      const remedy = 'then repeat the command before you remove the device';
+      throw new DaosError(cause.der, `device ${uuid} is faulty only until its engine restarts: ${cause.detail}; ${remedy}`, { cause });
+    }
   }
 
   /** Makes a faulty device OUT, ready for `replace`. It can be repeated. SMD may have been full when the device failed, so it is written first. */
@@ -95,7 +99,7 @@ export class DeviceSet {
     const device = this.get(uuid);
     if (device.state === 'OUT') return;
     assert(device.state !== 'NORMAL', 'only a faulty device is retired');
-    if (this.inSmd(uuid)?.state === 'NORMAL') smdDevSetState(this.options.smd, uuid, 'FAULTY');
+    this.storeFaulty(uuid);
     for (const state of ['TEARDOWN', 'OUT'] as const) device.moveTo(state, 'it is being replaced');
   }
 
@@ -157,6 +161,11 @@ export class DeviceSet {
     device.plugged = true;
     const isInUse = this.inSmd(device.uuid)?.state === 'NORMAL';
     if (device.state === 'OUT' && isInUse) device.moveTo('SETUP', 'it was plugged in');
+  }
+
+  /** A device under repair may have lost its row to the one that replaces it. */
+  private storeFaulty(uuid: Uuid): void {
+    if (this.inSmd(uuid)?.state === 'NORMAL') smdDevSetState(this.options.smd, uuid, 'FAULTY');
   }
 
   private inSmd(uuid: Uuid): SmdDevice | undefined {
