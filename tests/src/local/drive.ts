@@ -13,10 +13,10 @@ export class Drive {
   private mountPoint: string | undefined;
 
   /** Empty, or a copy of a drive to which nothing writes meanwhile. */
-  constructor(image: string, original?: Drive) {
+  constructor(image: string, original?: Drive, bytes = DRIVE_BYTES) {
     if (original?.mountPoint !== undefined) runTool('sync', '--file-system', original.mountPoint);
     if (original) runTool('cp', '--sparse=always', original.device.image, image);
-    this.device = new LoopDevice(image, DRIVE_BYTES);
+    this.device = new LoopDevice(image, bytes);
     if (!original) runTool('mkfs.ext4', '-q', '-m0', '-N4096', '-Elazy_journal_init=1', this.device.path);
   }
 

@@ -12,6 +12,8 @@ const MIB = 2 ** 20;
 const GIB_PER_TARGET = 1;
 /** It can be formatted, but holds no shard. */
 const SMALL_DEVICE_BYTES = 48 * MIB;
+/** The release of `isPoolOld` wants room for both tiers there. */
+const METADATA_DRIVE_BYTES = 8 * 1024 * MIB;
 
 /** A directory, or a block device. */
 export type Disk = string | LoopDevice;
@@ -88,14 +90,14 @@ export class Disks {
     return typeof disk === 'string' ? path : this.attach(path);
   }
 
-  newDrive(original?: Drive): Drive {
-    const drive = new Drive(this.newPath(), original);
+  newDrive(original?: Drive, bytes?: number): Drive {
+    const drive = new Drive(this.newPath(), original, bytes);
     this.loops.push(drive.device);
     return drive;
   }
 
   mountFileSystem(directory: string): void {
-    this.newDrive().mount(directory);
+    this.newDrive(undefined, METADATA_DRIVE_BYTES).mount(directory);
     this.mounted.push(directory);
     rmSync(join(directory, 'lost+found'), { recursive: true });
   }
