@@ -161,6 +161,13 @@ export class View {
     if (!this.hasContent(node, isLeased)) waitFor(this.loadContent(node));
   }
 
+  /** As `content`, but it requests no lease: a recall may be waiting for the caller. */
+  contentWithoutLease(node: Node): void {
+    const { contentAt, hasBufferedContent, state, lease } = node;
+    if (hasBufferedContent || state === 'freed' || this.context.cache.isLeased(contentAt, lease)) return;
+    if (contentAt < this.startedAt) waitFor(this.loadContent(node));
+  }
+
   /** Makes everything current that `stat` shows. */
   attributes(node: Node): void {
     if (node.lease && !this.hasContent(node, false)) {

@@ -1,5 +1,6 @@
 import { isFile } from '../../layout.js';
 import type { Context } from '../context.js';
+import type { Maybe } from '../types.js';
 import type { Node } from './node.js';
 
 /** The notification can wait behind an invalidation, which waits for the pages of a read. */
@@ -35,6 +36,12 @@ export class KernelSizes {
     if (!this.isBehind(node)) return undefined;
     // A page with the old end has zeros where the file goes on now.
     return Promise.resolve(this.context.pages.revokeStale(node)).then(() => this.notify(node));
+  }
+
+  /** After a read of pages that has not met the end. Without a lease, its data can be newer than the size in the cache. */
+  refresh(node: Node): Maybe<void> {
+    const { kernel, usesLeases } = this.context.options;
+    return usesLeases && kernel.extendSize ? this.context.read('read', (view) => view.contentWithoutLease(node)) : undefined;
   }
 
   /** Before the reply to a read of pages up to `end`, whose data may tell a program to access a mapping beyond the old size. */

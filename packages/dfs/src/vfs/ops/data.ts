@@ -189,6 +189,7 @@ export class Data {
       if (absence?.past) ({ length } = await store.read(node.inode, into, offset, absence.past.epoch));
     }
     if (length < into.length) context.sizes.ended(node, offset + BigInt(length), begunAt);
+    else if (fillsPages && !isDirect) await context.sizes.refresh(node);
     const extending = fillsPages && !isDirect ? context.sizes.beforePages(node, end) : undefined;
     if (extending) await extending;
     if (length < into.length) context.sizes.told(node, offset + BigInt(length));
