@@ -173,13 +173,18 @@ const obstacle = mountObstacle();
     beforeAll(() => stop().then(() => start(2)));
 
     it.each([
-      ['default', 'async'],
-      ['async', 'default'],
-    ])('for synced overwrites of a large file in %s mode include no read of its bound', async (mode, other) => {
+      ['default', []],
+      ['async', ['--async']],
+    ])('for synced overwrites of a large file in %s mode include no read of its bound', async (mode, options) => {
+      // For a second after another mount has recalled the directory's lease, each open takes four reads.
+      await unmountAllBut(0);
+      await mount(mode, ...options);
       await shell(`head -c 20M /dev/urandom > large; cp large ${mode}/large-${mode}; sync ${mode}/large-${mode}`);
       const write = `dd if=large of=${mode}/large-${mode} bs=4096 count=1 skip=$i seek=$i conv=notrunc,fsync status=none`;
       expect((await costOf(`for i in $(seq 300 200 4100); do ${write}; done`)).reads).toBeLessThan(5);
-      await shell(`cmp large ${other}/large-${mode}`);
+      await unmountAllBut(0);
+      await mount('reader');
+      await shell(`cmp large reader/large-${mode}`);
     });
   });
 });
