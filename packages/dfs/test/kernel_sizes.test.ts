@@ -8,11 +8,10 @@ import { OneMount } from './sim/one_mount.js';
 
 it('does not extend the size in the kernel to one that a short read has refuted', async () => {
   const extended: bigint[] = [];
-  const kernel = { extendSize: async (_: unknown, size: bigint) => void extended.push(size) };
+  const kernel = { invalidatePages: async () => undefined, extendSize: async (_: unknown, size: bigint) => void extended.push(size) };
   const sizes = new KernelSizes({ options: { kernel }, pause: async () => undefined } as unknown as Context);
   const node = { inode: { mode: 0o100644 }, openCount: 1, lookups: 1, size: 9000n, kernelSize: 9000n, contentAt: 1, sizeRefutedAt: 0 };
   sizes.ended(node as Node, 100n, 2);
-  sizes.told(node as Node, 100n);
   await sizes.beforePages(node as Node, 4096n);
   expect(extended).toEqual([]);
   node.contentAt = 3;
@@ -29,7 +28,7 @@ it('extends the size in the kernel before the reply to a read of pages that cann
   const { file } = await mount.run(async () => kernel.open(await kernel.find(used, ROOT_ID, 'file'), false));
   // The invalidation of the first read's pages waits for the second read.
   Object.assign(kernel, {
-    invalidatePages: () => new Promise(() => undefined),
+    invalidatePages: (_node: unknown, offset = 0n) => new Promise<void>((resolve) => offset > 0n && resolve()),
     extendSize: async (_node: unknown, size: bigint) => void extended.push(size),
   });
   const page = Buffer.alloc(3);

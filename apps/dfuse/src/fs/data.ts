@@ -76,10 +76,11 @@ export class DataRequests {
     const { file } = this.mounted.fileOf(request.u64());
     const offset = request.u64();
     const into = request.room(request.u32());
-    const length = await this.mounted.vfs.read(file, into, offset);
+    const locksPages = (request.u32() & READ_IS_DIRECT) === 0;
+    const length = await this.mounted.vfs.read(file, into, offset, locksPages);
     if (length === into.length) return into;
     // With the write-back cache, the kernel takes a short read for a hole.
-    const fillsPages = (request.u32() & READ_IS_DIRECT) === 0 && !this.mounted.source.writesBack;
+    const fillsPages = locksPages && !this.mounted.source.writesBack;
     if (fillsPages && this.truncations.refuses({ node: request.node, offset, wantedBytes: into.length }, length))
       throw new ErrnoError('EAGAIN', 'a read-ahead beyond the end of a truncated file');
     return into.subarray(0, length);

@@ -231,9 +231,9 @@ export class Vfs {
     });
   }
 
-  /** Returns the number of bytes read. */
-  async read(file: VfsFile, into: Buffer, offset: bigint): Promise<number> {
-    const length = await this.data.read(file, into, offset);
+  /** Returns the number of bytes read. `locksPages`: false if the kernel bypasses its page cache for this read. */
+  async read(file: VfsFile, into: Buffer, offset: bigint, locksPages = true): Promise<number> {
+    const length = await this.data.read(file, into, offset, locksPages);
     this.options.metrics?.transferred('READ', length);
     return length;
   }

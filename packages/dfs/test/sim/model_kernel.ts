@@ -209,6 +209,13 @@ export class ModelKernel implements KernelCache {
     }
   }
 
+  async locked<T>(node: NodeId, run: () => Promise<T>): Promise<T> {
+    const done = run();
+    const request = { node, done: done.catch(() => undefined) };
+    this.requests.add(request);
+    return done.finally(() => this.requests.delete(request));
+  }
+
   /** RELEASE is a background request: it keeps the node referenced, later calls overtake it, and nobody receives its failure. */
   private release({ node, file }: Handle): void {
     const releasing = this.program(async (used) => {
@@ -221,13 +228,6 @@ export class ModelKernel implements KernelCache {
       }
     });
     this.process.task(() => releasing);
-  }
-
-  private async locked<T>(node: NodeId, run: () => Promise<T>): Promise<T> {
-    const done = run();
-    const request = { node, done: done.catch(() => undefined) };
-    this.requests.add(request);
-    return done.finally(() => this.requests.delete(request));
   }
 
   private forgetSize(node: NodeId): void {

@@ -163,7 +163,7 @@ export class InodeCache {
 
   /** Call it before the store is asked for a node's content, and `installContent` afterwards, whatever the outcome. */
   beginContentRead(node: Node, begunAt = this.tick()): ContentRead {
-    const read = { node, begunAt, added: undefined };
+    const read = { node, begunAt, added: node.streamedEnd > 0n ? this.contentUpTo(node, node.streamedEnd) : undefined };
     (node.contentReads ??= []).push(read);
     return read;
   }
@@ -188,7 +188,7 @@ export class InodeCache {
   /** After this client has written `length` bytes that end at `end`. */
   grown(node: Node, end: bigint, length: number): void {
     const { content } = node;
-    const added = { ...NO_CONTENT, size: end, isInFirstGroup: end <= this.options.store.chunkSizeOf(node.inode) };
+    const added = this.contentUpTo(node, end);
     const grown = merged(added, content);
     node.content = { ...grown, storedBytes: storedAfter(content, BigInt(length), grown.size) };
     for (const read of node.contentReads ?? []) read.added = merged(added, read.added ?? NO_CONTENT);
@@ -223,6 +223,10 @@ export class InodeCache {
   private sharedDentry(sharedId: ObjectId): Dentry {
     const name = sharedName(sharedId);
     return this.dentry(this.single(name), keyOf(name));
+  }
+
+  private contentUpTo(node: Node, end: bigint): Content {
+    return { ...NO_CONTENT, size: end, isInFirstGroup: end <= this.options.store.chunkSizeOf(node.inode) };
   }
 
   /** Whether a read that has found the node at `home` is newer than what is known of it. */

@@ -96,8 +96,8 @@ export class KernelPages {
   }
 
   /**
-   * Resolves when no page is left that is cached now. The exception is a file that this mount is writing at that moment: the write may hold
-   * a page's lock while it waits for this, or for a lease of the client that is waiting for this.
+   * Resolves when no page is left that is cached now. The exception is a file that this mount is writing at that moment: the write may wait for
+   * this, or for a lease of the client that is waiting for this, while a page is locked by its call or by a read that waits for it.
    */
   revoke(node: Node): Promise<void> | undefined {
     if (node.hasPages) void this.drop(node);
@@ -116,7 +116,7 @@ export class KernelPages {
   private async dropped(node: Node): Promise<void> {
     const { clock } = this.context.options;
     for (const startMs = clock.monotonicMs(); node.dropping;) {
-      if (node.writesInFlight > 0 && clock.monotonicMs() - startMs >= SWEEP_MS) return;
+      if (node.isBeingWritten && clock.monotonicMs() - startMs >= SWEEP_MS) return;
       await Promise.race([node.dropping, this.context.pause(SWEEP_MS)]);
     }
   }

@@ -1,9 +1,11 @@
+import { andThen } from '@daos/gurt';
+
+import { isDfsError } from '../../error.js';
 import { isFile } from '../../layout.js';
 import type { Context } from '../context.js';
-import type { Maybe } from '../types.js';
 import type { Node } from './node.js';
 
-/** The notification can wait behind an invalidation, which waits for the pages of a read. */
+/** The size may need an unreachable target, and the notification can wait behind an invalidation, which waits for the pages of a read. */
 const READ_WAIT_MS_MAX = 250;
 
 /**
@@ -24,6 +26,7 @@ export class KernelSizes {
   /** A read that began at the tick `at` has found the end. A notification with a larger size from before that would make the kernel ignore it. */
   ended(node: Node, end: bigint, at: number): void {
     if (end < node.size) node.sizeRefutedAt = Math.max(node.sizeRefutedAt, at);
+    this.told(node, end);
   }
 
   /** The kernel extends its size by a program's write. */
@@ -34,21 +37,24 @@ export class KernelSizes {
   /** Before the reply to a request that locks no pages. Undefined when the kernel's size is large enough. */
   extend(node: Node): Promise<void> | undefined {
     if (!this.isBehind(node)) return undefined;
-    // A page with the old end has zeros where the file goes on now.
-    return Promise.resolve(this.context.pages.revokeStale(node)).then(() => this.notify(node));
+    // The kernel drops its pages when a reply changes the size, but not when the notification does.
+    return Promise.resolve(this.context.pages.revokeStale(node)).then(() => this.notify(node, 0n));
   }
 
-  /** After a read of pages that has not met the end. Without a lease, its data can be newer than the size in the cache. */
-  refresh(node: Node): Maybe<void> {
-    const { kernel, usesLeases } = this.context.options;
-    return usesLeases && kernel.extendSize ? this.context.read('read', (view) => view.contentWithoutLease(node)) : undefined;
-  }
-
-  /** Before the reply to a read of pages up to `end`, whose data may tell a program to access a mapping beyond the old size. */
+  /** Before the reply to a full read that has locked pages up to `end`, whose data may tell a program to access a mapping beyond the old size. */
   beforePages(node: Node, end: bigint): Promise<void> | undefined {
+    const { context } = this;
+    const { kernel, usesLeases } = context.options;
+    if (!kernel.extendSize) return undefined;
+    // Without a lease, the data can be newer than the size in the cache.
+    const loading = usesLeases ? context.read('read', (view) => view.contentWithoutLease(node)) : undefined;
     // The kernel locks the last page for the notification. If this read holds that lock, a mapping reaches the page already.
-    if (!this.isBehind(node) || node.size <= end) return undefined;
-    return Promise.race([this.notify(node), this.context.pause(READ_WAIT_MS_MAX)]);
+    const extending = andThen(loading, () => (this.isBehind(node) && node.size > end ? this.notify(node, end) : undefined));
+    if (!extending) return undefined;
+    return Promise.race([extending, context.pause(READ_WAIT_MS_MAX)]).catch((error: unknown) => {
+      // The read has its data.
+      if (!isDfsError(error)) throw error;
+    });
   }
 
   private isBehind(node: Node): boolean {
@@ -56,10 +62,16 @@ export class KernelSizes {
     return node.openCount > 0 && node.size > node.kernelSize && isFile(node.inode) && this.context.options.kernel.extendSize !== undefined;
   }
 
-  private async notify(node: Node): Promise<void> {
-    const { size } = node;
-    if (size > 0n) await this.context.options.kernel.extendSize?.(node.id, size);
-    // It may have been truncated meanwhile.
-    this.written(node, size < node.size ? size : node.size);
+  /** `lockedEnd`: the caller may hold the locks of pages before it, which it fills completely. */
+  private async notify(node: Node, lockedEnd: bigint): Promise<void> {
+    const { kernel } = this.context.options;
+    // Pages that are read from now on have the data up to this size. The file may be truncated meanwhile.
+    const { size, kernelSize } = node;
+    // A page with the old end has zeros where the file goes on now.
+    await kernel.invalidatePages(node.id, kernelSize > lockedEnd ? kernelSize : lockedEnd);
+    const extended = size < node.size ? size : node.size;
+    if (!this.isBehind(node) || extended <= lockedEnd) return;
+    await kernel.extendSize?.(node.id, extended);
+    this.written(node, extended < node.size ? extended : node.size);
   }
 }

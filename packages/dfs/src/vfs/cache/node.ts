@@ -79,7 +79,7 @@ export interface Failure {
   isReported: boolean;
 }
 
-/** A read of a node's content, and what this client has added since it began. Merging that keeps constant writes from starving it. */
+/** A read of a node's content, and what this client has added that it may miss. Merging that keeps constant writes from starving it. */
 export interface ContentRead {
   readonly node: Node;
   readonly begunAt: number;
@@ -143,6 +143,8 @@ export class Node {
   toldUntilMs = 0;
   /** Calls in progress that modify its content, for which the kernel may hold locks. */
   writesInFlight = 0;
+  /** The highest end of the streamed writes that were acknowledged and are not stored yet; 0 without any. */
+  streamedEnd = 0n;
   /** Another client has changed the content since the attributes were last returned. */
   hasNewContent = false;
   reads: ActiveRead[] | undefined;
@@ -185,6 +187,11 @@ export class Node {
     const { directory } = this;
     if (directory) return directory.batches.some(({ isChecked }) => !isChecked);
     return this.batches.some((batch) => batch.nodes.get(this)?.file !== undefined);
+  }
+
+  /** A modification of its content has begun, and is not stored yet. */
+  get isBeingWritten(): boolean {
+    return this.writesInFlight > 0 || this.streamedEnd > 0n || this.hasBufferedContent;
   }
 
   get reference(): Reference {

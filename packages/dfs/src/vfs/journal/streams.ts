@@ -115,6 +115,7 @@ export class Streams {
       piece.length += part.length;
       done += part.length;
       if (done === data.length) piece.debts.push(debt);
+      if (piece.endOffset > node.streamedEnd) node.streamedEnd = piece.endOffset;
       cache.grown(node, piece.endOffset, part.length);
       node.modifiedNs = cache.nowNs();
       if (piece.free === 0) this.send(piece);
@@ -295,6 +296,8 @@ export class Streams {
   private ended(piece: Piece): void {
     const { node } = piece;
     this.pieces.delete(piece);
+    const buffered = this.where((one) => one.node === node && one.buffer !== undefined);
+    node.streamedEnd = buffered.reduce((end, { endOffset }) => (endOffset > end ? endOffset : end), 0n);
     // Another client may have truncated the file between this write and the lease.
     const heldSince = node.lease?.heldSince ?? Infinity;
     if (heldSince > piece.begunAt && heldSince !== Infinity) this.context.cache.invalidateContent(node);

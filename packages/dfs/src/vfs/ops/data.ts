@@ -49,7 +49,7 @@ export class Data {
   constructor(private readonly context: Context) {}
 
   /** Returns the number of bytes read. */
-  async read({ node, mode }: VfsFile, into: Buffer, offset: bigint): Promise<number> {
+  async read({ node, mode }: VfsFile, into: Buffer, offset: bigint, locksPages: boolean): Promise<number> {
     // The kernel unlocks a page before it sends the write to it. If the page is dropped and read again just then, it must not lack that write.
     const read: ActiveRead = { offset, end: offset + BigInt(into.length), isOvertaken: false };
     (node.reads ??= []).push(read);
@@ -58,7 +58,7 @@ export class Data {
       for (let reads = 1; ; reads++) {
         read.isOvertaken = false;
         const generation = this.context.generations.current;
-        const length = await this.readOnce(node, into, read, mode);
+        const length = await this.readOnce(node, into, read, mode, locksPages);
         // A rollback can bring a removed file back after the read has found no data, and before it asks why.
         if (generation?.aborted) continue;
         if (!(read.isOvertaken as boolean) || reads >= READS_MAX) return length;
@@ -157,7 +157,8 @@ export class Data {
     if (node.state === 'freed' || node.absence?.isRemoved || node.openCount === 0) throw this.gone(node, view.syscall);
   }
 
-  private async readOnce(node: Node, into: Buffer, { offset, end }: ActiveRead, { fillsPages, isDirect }: OpenMode): Promise<number> {
+  private async readOnce(node: Node, into: Buffer, { offset, end }: ActiveRead, mode: OpenMode, locksPages: boolean): Promise<number> {
+    const { fillsPages, isDirect } = mode;
     const { context } = this;
     const { cache, store, streams, journal, pages } = context;
     const fencing = context.fence(node);
@@ -189,10 +190,7 @@ export class Data {
       if (absence?.past) ({ length } = await store.read(node.inode, into, offset, absence.past.epoch));
     }
     if (length < into.length) context.sizes.ended(node, offset + BigInt(length), begunAt);
-    else if (fillsPages && !isDirect) await context.sizes.refresh(node);
-    const extending = fillsPages && !isDirect ? context.sizes.beforePages(node, end) : undefined;
-    if (extending) await extending;
-    if (length < into.length) context.sizes.told(node, offset + BigInt(length));
+    else if (fillsPages && !isDirect) await context.sizes.beforePages(node, locksPages ? end : 0n);
     if (fillsPages) pages.read(node, cache.isLeased(begunAt, lease), offset, into.length);
     return length;
   }
