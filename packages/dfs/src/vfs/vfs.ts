@@ -17,7 +17,7 @@ import { canPass } from './store/persist.js';
 import { reach } from './store/reach.js';
 import { type Absent, type AttributeUpdate, type Attributes, type Creation, type Entry, type Listed } from './types.js';
 import type { Maybe, NodeId, OpenMode, Reference, Unstored, VfsOptions, WriteMode } from './types.js';
-import { waitFor, type View } from './view.js';
+import type { View } from './view.js';
 
 /** The interval at which a change that no program could repeat is tried again. */
 const BUSY_RETRY_MS = 500;
@@ -87,7 +87,9 @@ export class Vfs {
     return this.query('STAT', 'stat', (view) => {
       view.attributes(node);
       const extending = this.context.sizes.extend(node);
-      return extending ? waitFor(extending) : kernel.attributes(node);
+      const attributes = kernel.attributes(node);
+      // Another attempt could find a larger size again, and so on for as long as another client appends.
+      return extending ? extending.then(() => ({ ...attributes, attributesMs: 0 })) : attributes;
     });
   }
 
@@ -111,7 +113,11 @@ export class Vfs {
             return () => context.kernel.attributes(node);
           }),
     );
-    return this.counted(size === undefined ? 'SETATTR' : 'TRUNCATE', changing);
+    if (size === undefined) return this.counted('SETATTR', changing);
+    return andThen(this.counted('TRUNCATE', changing), (attributes) => {
+      context.sizes.written(node, attributes.stat.size);
+      return attributes;
+    });
   }
 
   readlink(id: NodeId): Buffer {
@@ -278,6 +284,7 @@ export class Vfs {
       if (how.clears) await store.array(node.inode).clear({ idx: offset, nr: length }, options);
       if (!how.keepsSize) await store.array(node.inode).grow(offset + length, options);
     });
+    if (!how.keepsSize) this.context.sizes.written(node, offset + length);
   }
 
   /** Where the next data or hole begins; undefined behind the end. */

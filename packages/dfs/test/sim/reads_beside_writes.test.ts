@@ -60,6 +60,23 @@ it('the size includes a write that was streamed while the fetch of the size wait
   expect((await mount.run(async () => kernel.vfs.getAttributes(handle.node))).stat.size).toBe(BigInt(end));
 });
 
+it.each(['ftruncate', 'fallocate'])('a read of pages needs no notification of the size that this mount has set by %s', async (call) => {
+  const mount = new OneMount('close', { file: 'x'.repeat(PAGE) });
+  const { kernel, store } = mount;
+  const { node, file } = await open(mount);
+  const extended: bigint[] = [];
+  const array = { ...store.array(), grow: (size: bigint) => store.setSize(mount.inode('file'), size) };
+  Object.assign(store, { array: () => array });
+  Object.assign(kernel, { extendSize: async (_: unknown, size: bigint) => void extended.push(size) });
+  await mount.run(async () => {
+    if (call === 'ftruncate') await kernel.vfs.setAttributes(node, { size: BigInt(MIB) }, file);
+    else await kernel.vfs.allocate(file, 0n, BigInt(MIB), { clears: false, keepsSize: false });
+    await kernel.vfs.fsync(file);
+    await kernel.vfs.read(file, Buffer.alloc(PAGE), 0n);
+  });
+  expect([mount.files.file?.length, extended]).toEqual([MIB, []]);
+});
+
 describe('a read of pages without a lease', () => {
   async function afterAppend() {
     const mount = new OneMount('close', { file: 'x'.repeat(2 * PAGE + 100) });
@@ -74,7 +91,7 @@ describe('a read of pages without a lease', () => {
       mount.run(() => mount.kernel.vfs.read(handle.file, Buffer.alloc(PAGE), BigInt(page * PAGE), locksPages));
     await readPage(2);
     await mount.run(() => mount.other.write(mount.inode('file'), Buffer.alloc(PAGE, 'a'), 8292n));
-    return { mount, notified, readPage };
+    return { mount, handle, notified, readPage };
   }
 
   it('invalidates the page that has zeros after the old end before it extends the size', async () => {
@@ -93,6 +110,21 @@ describe('a read of pages without a lease', () => {
     const { notified, readPage } = await afterAppend();
     await readPage(2, false);
     expect(notified).toEqual(['invalidate 8292-end', 'extend 12388']);
+  });
+
+  it('does not keep a stat waiting by finding ever larger sizes', async () => {
+    const { mount, handle } = await afterAppend();
+    const { kernel, other } = mount;
+    const extended: bigint[] = [];
+    const extendSize = async (_: unknown, size: bigint) => {
+      if (extended.push(size) > 5) return;
+      await other.append(mount.inode('file'), Buffer.from('more'));
+      // It ends at the last page, so it sends no notification itself.
+      await kernel.vfs.read(handle.file, Buffer.alloc(Number(size) + 4), 0n);
+    };
+    Object.assign(kernel, { extendSize });
+    const { stat } = await mount.run(async () => kernel.vfs.getAttributes(handle.node));
+    expect([stat.size, extended]).toEqual([12388n, [12388n]]);
   });
 
   it.each([

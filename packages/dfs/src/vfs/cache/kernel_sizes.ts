@@ -29,7 +29,7 @@ export class KernelSizes {
     this.told(node, end);
   }
 
-  /** The kernel extends its size by a program's write. */
+  /** The kernel extends its size by a program's write, truncation or allocation. */
   written(node: Node, end: bigint): void {
     if (end > node.kernelSize) node.kernelSize = end;
   }
