@@ -22,7 +22,9 @@ interface Addon {
   fuseUnmount(directory: string): void;
   fuseReceive(fd: number, into: Uint8Array): number;
   fuseSend(fd: number, parts: readonly Uint8Array[]): number;
-  fuseSendTruncated(fd: number, message: Uint8Array): Promise<number>;
+  fuseNotifierOpen(fd: number, onWritten: (id: number, errno: number) => void): NotifierHandle;
+  fuseNotifierSend(handle: NotifierHandle, id: number, message: Uint8Array, isTruncated: boolean): void;
+  fuseNotifierClose(handle: NotifierHandle): void;
   galoisMultiply(rows: Uint8Array, sources: readonly Uint8Array[], targets: readonly Uint8Array[]): void;
   read(fd: number, offset: number, into: Uint8Array): Promise<number>;
   readNow(fd: number, offset: number, into: Uint8Array): number;
@@ -87,6 +89,11 @@ interface Addon {
 /** Opaque. */
 export interface BusyPollHandle {
   readonly _busyPoll: never;
+}
+
+/** Opaque. */
+export interface NotifierHandle {
+  readonly _notifier: never;
 }
 
 /** Opaque. */

@@ -1,5 +1,5 @@
 import { spawnSync } from 'node:child_process';
-import { realpathSync, write } from 'node:fs';
+import { realpathSync } from 'node:fs';
 import { constants } from 'node:os';
 
 import { getLogger } from '@daos/gurt';
@@ -7,6 +7,7 @@ import { getLogger } from '@daos/gurt';
 import { addon, type WatcherHandle } from './addon.js';
 import { mountOnLoopDevice } from './fuse_block.js';
 import { FuseConnection } from './fuse_connection.js';
+import { FuseNotifier } from './fuse_notifier.js';
 
 /** Asks the kernel for a mount in the name of a user who may not mount; part of FUSE's own programs. */
 const HELPER = 'fusermount3';
@@ -65,6 +66,7 @@ export interface FuseHandlers {
 /** The kernel's end of a file system that this process serves. */
 export class FuseDevice {
   private readonly watcher: WatcherHandle;
+  private readonly notifier: FuseNotifier;
   private buffer: Buffer;
   private readonly spare: Buffer[] = [];
   private readonly spareSmall: Buffer[] = [];
@@ -79,6 +81,7 @@ export class FuseDevice {
     private readonly handlers: FuseHandlers,
   ) {
     this.buffer = Buffer.allocUnsafeSlow(requestBytesMax);
+    this.notifier = new FuseNotifier(fd);
     this.watcher = addon().watch(fd, () => this.receive(REQUESTS_PER_TURN_MAX));
     addon().watchSet(this.watcher, READABLE);
   }
@@ -138,21 +141,13 @@ export class FuseDevice {
    * Tells the kernel something that it has not asked for. It may have to wait for a lock that it keeps while it waits for a reply of this
    * process: so another thread writes. What the kernel knows nothing of (ENOENT) is no failure, and gives false.
    */
-  notify(message: Uint8Array): Promise<boolean> {
-    if (!this.isOpen) return Promise.resolve(true);
-    const done = new Promise<boolean>((resolve, reject) => {
-      write(this.fd, message, (error) =>
-        error && error.code !== 'ENOENT' && this.isOpen ? reject(error) : resolve(!error || !this.isOpen),
-      );
-    });
-    return this.awaitedAtUnmount(done);
+  async notify(message: Uint8Array): Promise<boolean> {
+    return (await this.send(message, false)) === 0;
   }
 
   /** As `notify`, of a message whose last byte is withheld: the kernel acts on the rest, and then fails to read that byte. */
   async notifyTruncated(message: Uint8Array): Promise<void> {
-    const errno = this.isOpen ? await this.awaitedAtUnmount(addon().fuseSendTruncated(this.fd, message)) : 0;
-    const isExpected = errno === 0 || errno === constants.errno.EFAULT || errno === constants.errno.ENOENT;
-    if (!isExpected && this.isOpen) throw new Error(`the kernel rejected a FUSE notification: errno ${errno}`);
+    await this.send(message, true);
   }
 
   /** Settles when no notification is on its way. Before that the device must not be closed: a waiting one would keep it. */
@@ -188,6 +183,7 @@ export class FuseDevice {
   close(): void {
     if (!this.isOpen) return;
     this.isOpen = false;
+    this.notifier.close();
     addon().watchClose(this.watcher);
     addon().closeFd(this.fd);
     this.connection.abort();
@@ -198,10 +194,15 @@ export class FuseDevice {
     this.receive(QUEUED_REQUESTS_MAX);
   }
 
-  private awaitedAtUnmount<T>(done: Promise<T>): Promise<T> {
+  /** Resolves with 0 or an errno that is no failure. */
+  private async send(message: Uint8Array, isTruncated: boolean): Promise<number> {
+    if (!this.isOpen) return 0;
+    const done = this.notifier.send(message, isTruncated);
     const settled = done.catch(() => undefined).finally(() => this.notifying.delete(settled));
     this.notifying.add(settled);
-    return done;
+    const errno = await done;
+    if (errno === 0 || errno === constants.errno.ENOENT || (isTruncated && errno === constants.errno.EFAULT)) return errno;
+    throw new Error(`the kernel rejected a FUSE notification: errno ${errno}`);
   }
 
   private receive(count: number): void {

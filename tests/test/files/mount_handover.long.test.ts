@@ -49,6 +49,32 @@ while seen < last:
     expect(await told(growing(follow))).toEqual([0]);
   });
 
+  itInPython('does not wait for the invalidations of other files', async () => {
+    // Each write keeps a page locked until the other mount has dropped its own, and the invalidation of an fstat waits for that page.
+    const program = `
+import threading
+for turn in range(10):
+    gate, threads = threading.Barrier(20), []
+    def call(function, *args): gate.wait(); function(*args)
+    pairs = []
+    for i in range(10):
+        name, mounts = f'{turn}.{i}', ['.', other]
+        store(name, 'h' * 100)
+        writer, reader = [os.open(f'{mounts[(i + side) % 2]}/{name}', os.O_RDWR) for side in (0, 1)]
+        os.pwrite(reader, b'm' * 10, 100); os.fsync(reader)
+        pairs.append((writer, reader))
+    for writer, reader in pairs:
+        os.pread(writer, 10, 0); os.pread(reader, 10, 0)
+        threads += [threading.Thread(target=call, args=args) for args in [(os.pwrite, writer, b'w', 8192), (os.fstat, writer)]]
+    failures = []; threading.excepthook = lambda failure: failures.append(str(failure.exc_value))
+    for thread in threads: thread.start()
+    for thread in threads: thread.join()
+    sizes = {os.fsync(writer) or os.fstat(reader).st_size for writer, reader in pairs}
+    if failures or sizes != {8193}: break
+tell(failures, *sizes)`;
+    expect(await told(program)).toEqual([[], 8193]);
+  });
+
   itInPython('ends where it was truncated, however far the kernel reads ahead', async () => {
     const program = `
 data, lengths = os.urandom(12 << 20), []

@@ -1,6 +1,6 @@
 import { setTimeout } from 'node:timers/promises';
 
-import { Semaphore, getLogger } from '@daos/gurt';
+import { getLogger } from '@daos/gurt';
 import { FuseDevice, type FuseMountOptions } from '@daos/native';
 
 import type { AccessLog } from './access_log.js';
@@ -24,7 +24,6 @@ const ENOSYS = 38;
 const EIO = 5;
 const EINTR = 4;
 const EXPIRE_ONLY = 1;
-const EXPIRY_THREADS_MAX = 2;
 /** So long unmounting waits for what the kernel is being told. */
 const NOTIFIED_MS = 2000;
 /** Nobody waits for a reply to these. */
@@ -76,7 +75,6 @@ export class Session {
   private readonly interrupts = new Interrupts((request) => this.fail(request, EINTR));
   /** By directory: ends when the kernel has expired the names so far. */
   private readonly expiring = new Map<bigint, Promise<void>>();
-  private readonly expirySlots = new Semaphore(EXPIRY_THREADS_MAX);
   private readonly asked: number[] = [];
   private readonly takeBuffer = (length: number): Buffer => this.device.takeBuffer(length);
   /** Of each reply in turn: the kernel copies it at once. */
@@ -107,9 +105,9 @@ export class Session {
 
   /** Makes the kernel look a name up again. Those who are in a folder of that name stay there, from Linux 6.2 on. */
   expireName(parent: bigint, name: Buffer): Promise<void> {
-    // Each waits for the directory's lock, in one of the few threads that this process has for such writes.
+    // Each waits for the directory's lock, and occupies a thread meanwhile.
     const before = this.expiring.get(parent) ?? Promise.resolve();
-    const told = before.then(() => this.expirySlots.run(() => this.notifyOfName(parent, name, EXPIRE_ONLY)));
+    const told = before.then(() => this.notifyOfName(parent, name, EXPIRE_ONLY));
     const last: Promise<void> = told
       .catch(() => undefined)
       .then(() => void (this.expiring.get(parent) === last && this.expiring.delete(parent)));

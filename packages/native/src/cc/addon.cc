@@ -11,6 +11,7 @@ static Napi::Object Init(Napi::Env env, Napi::Object exports) {
   daos::InitFileIo(env, exports);
   daos::InitFuse(env, exports);
   daos::InitFuseGuard(env, exports);
+  daos::InitFuseNotifier(env, exports);
   daos::InitGalois(env, exports);
   daos::InitMemoryMap(env, exports);
   daos::InitProcessLock(env, exports);

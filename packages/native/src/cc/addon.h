@@ -13,6 +13,7 @@ void InitFileAttributes(Napi::Env env, Napi::Object exports);
 void InitFileIo(Napi::Env env, Napi::Object exports);
 void InitFuse(Napi::Env env, Napi::Object exports);
 void InitFuseGuard(Napi::Env env, Napi::Object exports);
+void InitFuseNotifier(Napi::Env env, Napi::Object exports);
 void InitGalois(Napi::Env env, Napi::Object exports);
 void InitMemoryMap(Napi::Env env, Napi::Object exports);
 void InitProcessLock(Napi::Env env, Napi::Object exports);

@@ -11,6 +11,7 @@
 #include "files/file_io.cc"
 #include "fuse.cc"
 #include "fuse_guard.cc"
+#include "fuse_notifier.cc"
 #include "erasure/galois.cc"
 #include "files/memory_map.cc"
 #include "files/process_lock.cc"

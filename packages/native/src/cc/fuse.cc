@@ -191,36 +191,6 @@ Napi::Value FuseSend(const Napi::CallbackInfo& info) {
   return Napi::Number::New(info.Env(), put < 0 ? errno : 0);
 }
 
-class TruncatedSend : public Napi::AsyncWorker {
- public:
-  TruncatedSend(Napi::Env env, int fd, const Napi::Uint8Array& message)
-      : Napi::AsyncWorker(env), deferred_(Napi::Promise::Deferred::New(env)), fd_(fd), message_(message.Data(), message.Data() + message.ByteLength()) {}
-
-  Napi::Value Start() {
-    Napi::Value promise = deferred_.Promise();
-    Queue();
-    return promise;
-  }
-
- private:
-  void Execute() override {
-    const iovec vectors[] = {{message_.data(), message_.size()}, {nullptr, 1}};
-    error_ = writev(fd_, vectors, 2) < 0 ? errno : 0;
-  }
-
-  void OnOK() override { deferred_.Resolve(Napi::Number::New(Env(), error_)); }
-
-  const Napi::Promise::Deferred deferred_;
-  const int fd_;
-  std::vector<uint8_t> message_;
-  int error_ = 0;
-};
-
-// fuseSendTruncated(fd, message): on another thread, the message and one more byte that the kernel cannot read. Resolves with the errno.
-Napi::Value FuseSendTruncated(const Napi::CallbackInfo& info) {
-  return (new TruncatedSend(info.Env(), DeviceOf(info[0]), info[1].As<Napi::Uint8Array>()))->Start();
-}
-
 }  // namespace
 
 void InitFuse(Napi::Env env, Napi::Object exports) {
@@ -231,7 +201,6 @@ void InitFuse(Napi::Env env, Napi::Object exports) {
   exports.Set("fuseUnmount", Napi::Function::New(env, Unmount));
   exports.Set("fuseReceive", Napi::Function::New(env, FuseReceive));
   exports.Set("fuseSend", Napi::Function::New(env, FuseSend));
-  exports.Set("fuseSendTruncated", Napi::Function::New(env, FuseSendTruncated));
 }
 
 }  // namespace daos
