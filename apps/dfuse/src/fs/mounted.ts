@@ -119,9 +119,10 @@ export class Mounted {
   }
 
   /** Counts a reference that the kernel is about to get. */
-  nodeEntry({ node, oid, stat, isRemoved }: Attributes): NodeEntry {
+  nodeEntry({ node, oid, stat, isRemoved, incarnation = 0 }: Attributes & Partial<Entry>): NodeEntry {
     this.references++;
-    return { node: kernelNodeOf(this.source.number, node), generation: this.generation, ino: this.ino(oid), stat, isRemoved };
+    const generation = this.generation + incarnation;
+    return { node: kernelNodeOf(this.source.number, node), generation, ino: this.ino(oid), stat, isRemoved };
   }
 
   /** If the reply does not reach the kernel, the reference is returned. */
@@ -175,6 +176,7 @@ function kernelCacheOf({ number, writesBack, surroundings: { notifier } }: Mount
     invalidateAttributes: (id) => logged(notifier.forgetAttributes(nodeOf(id))),
     invalidatePages: (id, offset, length) => logged(notifier.forgetContent(nodeOf(id), offset, length)),
     extendSize: writesBack ? undefined : (id, size) => logged(notifier.extendSize(nodeOf(id), size)),
+    trustsOwnSizes: writesBack,
     async prune(nodes) {
       if (canPrune && nodes.length > 0) await notifier.prune(nodes.map(({ node }) => nodeOf(node))).catch(() => (canPrune = false));
       if (canPrune) return;

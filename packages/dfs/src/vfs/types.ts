@@ -42,6 +42,8 @@ export interface KernelCache {
   invalidatePages(node: NodeId, offset?: bigint, length?: number): Promise<void>;
   /** Makes the size up to which the caller reads at least `size`. Absent if it has no such size, or trusts only its own. */
   readonly extendSize?: ((node: NodeId, size: bigint) => Promise<void>) | undefined;
+  /** The caller ignores the size of a file whose inode it has. */
+  readonly trustsOwnSizes?: boolean;
   /** Asks for the references to these inodes back, unless they are in use. */
   prune(nodes: readonly Reference[]): Promise<void>;
 }
@@ -95,6 +97,8 @@ export interface Attributes {
 
 /** An entry that exists. The caller gets a reference to the inode with it, which it returns by `forget`. */
 export interface Entry extends Attributes {
+  /** When it changes, the caller has to replace its inode. */
+  readonly incarnation: number;
   /** Of a directory: the value of its attribute `user.daos`, by which it can lead into another container. */
   readonly containerLink: Buffer | undefined;
   readonly nameMs: number;

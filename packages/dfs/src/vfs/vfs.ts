@@ -85,6 +85,7 @@ export class Vfs {
     const node = this.node(id);
     if (kernel.isCreating(node, thread)) return this.counted('STAT', kernel.attributes(node));
     return this.query('STAT', 'stat', (view) => {
+      this.context.sizes.requireCurrent(node, 'stat');
       view.attributes(node);
       const extending = this.context.sizes.extend(node);
       const attributes = kernel.attributes(node);
@@ -115,7 +116,9 @@ export class Vfs {
     );
     if (size === undefined) return this.counted('SETATTR', changing);
     return andThen(this.counted('TRUNCATE', changing), (attributes) => {
-      context.sizes.written(node, attributes.stat.size);
+      // After O_TRUNC the kernel gets no attributes, and these may include a later write of another client.
+      context.sizes.told(node, size);
+      context.sizes.written(node, size < attributes.stat.size ? size : attributes.stat.size);
       return attributes;
     });
   }
@@ -221,6 +224,7 @@ export class Vfs {
     const node = this.node(id);
     if (!isFile(node.inode)) throw notRegularFile(node.inode, 'open', node.path);
     return this.query('OPEN', 'open', (view) => {
+      context.sizes.requireCurrent(node, 'open');
       view.decided(node);
       if (node.state === 'freed') throw view.error('ESTALE', node, undefined, 'the file was removed');
       if (options.times.keepsData || options.times.attributesMs > 0) view.content(node);
@@ -240,6 +244,7 @@ export class Vfs {
   /** Returns the number of bytes read. `locksPages`: false if the kernel bypasses its page cache for this read. */
   async read(file: VfsFile, into: Buffer, offset: bigint, locksPages = true): Promise<number> {
     const length = await this.data.read(file, into, offset, locksPages);
+    this.context.sizes.requireCurrent(file.node, 'read');
     this.options.metrics?.transferred('READ', length);
     return length;
   }

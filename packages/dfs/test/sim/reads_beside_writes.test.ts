@@ -112,6 +112,19 @@ describe('a read of pages without a lease', () => {
     expect(notified).toEqual(['invalidate 8292-end', 'extend 12388']);
   });
 
+  it('extends the size from 0 after an O_TRUNC whose attributes include a later write of another client', async () => {
+    const { mount, handle, notified, readPage } = await afterAppend();
+    const { kernel, store, other } = mount;
+    const setSize = store.setSize.bind(store);
+    store.setSize = async (...args) => {
+      await setSize(...args);
+      await other.write(mount.inode('file'), Buffer.alloc(2 * PAGE, 'b'), 0n);
+    };
+    await mount.run(async () => kernel.vfs.setAttributes(handle.node, { size: 0n }));
+    await readPage(0);
+    expect(notified).toEqual([`invalidate ${PAGE}-end`, `extend ${2 * PAGE}`]);
+  });
+
   it('does not keep a stat waiting by finding ever larger sizes', async () => {
     const { mount, handle } = await afterAppend();
     const { kernel, other } = mount;

@@ -61,7 +61,8 @@ export class KernelCoherence {
     node.lookups++;
     node.isRecentlyUsed = true;
     const nameMs = dentry?.node === node ? this.tellName(dentry, node.directory ? times.directoryNameMs : times.nameMs) : 0;
-    return { node: node.id, oid, stat, isRemoved, attributesMs, nameMs, containerLink: node.directory && node.xattrs.get(LINK_XATTR) };
+    const containerLink = node.directory && node.xattrs.get(LINK_XATTR);
+    return { node: node.id, incarnation: this.context.sizes.incarnation(node), oid, stat, isRemoved, attributesMs, nameMs, containerLink };
   }
 
   absent(holder: Holder, name: Buffer): Absent {

@@ -1,6 +1,6 @@
 import { andThen } from '@daos/gurt';
 
-import { isDfsError } from '../../error.js';
+import { RolledBack, isDfsError } from '../../error.js';
 import { isFile } from '../../layout.js';
 import type { Context } from '../context.js';
 import type { Node } from './node.js';
@@ -14,6 +14,9 @@ const READ_WAIT_MS_MAX = 250;
  * So the kernel's size is extended by a notification, before any reply reveals that the file has grown.
  *
  * `Node.kernelSize` is a lower bound. Only what the kernel cannot discard raises it, and every size that the kernel hears lowers it.
+ *
+ * A kernel that trusts its own sizes takes one only for a new inode. After a rollback its inodes of files therefore fail with ESTALE, and
+ * the lookup that follows replaces them.
  */
 export class KernelSizes {
   constructor(private readonly context: Context) {}
@@ -55,6 +58,27 @@ export class KernelSizes {
       // The read has its data.
       if (!isDfsError(error)) throw error;
     });
+  }
+
+  /** A new generation of the container has begun. */
+  outdate(): void {
+    const { cache, options } = this.context;
+    if (options.kernel.trustsOwnSizes) for (const node of cache.nodes) node.isKernelOutdated = isFile(node.inode);
+  }
+
+  requireCurrent(node: Node, syscall: string): void {
+    if (node.isKernelOutdated) throw new RolledBack(syscall, node.path);
+  }
+
+  /** For an entry that the kernel is about to get. */
+  incarnation(node: Node): number {
+    const { entering, beganAt } = this.context.generations;
+    // A listing can still reply with a size from before the rollback.
+    if (node.isKernelOutdated && !entering && node.contentAt >= beganAt) {
+      node.isKernelOutdated = false;
+      node.incarnation++;
+    }
+    return node.incarnation;
   }
 
   private isBehind(node: Node): boolean {

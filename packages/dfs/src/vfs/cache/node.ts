@@ -137,6 +137,9 @@ export class Node {
   dropping: Promise<unknown> | undefined;
   /** The kernel's size of it is at least this. See `KernelSizes`. */
   kernelSize = 0n;
+  /** The kernel keeps a size from before a rollback. */
+  isKernelOutdated = false;
+  incarnation = 0;
   /** The tick at which the latest read began that found an end below `size`. */
   sizeRefutedAt = 0;
   /** Until then the kernel may use its attributes without asking. */
