@@ -34,7 +34,7 @@ describe('checkpoints', () => {
     await putMany(1);
     await test.umem.settled();
     expect(test.types()).toEqual(['replayed', 'logSwitched', 'checkpointBegun', 'checkpointDone']);
-    expect(last('logSwitched')).toMatchObject({ generation: 4, bytesBefore: 10 * 512 });
+    expect(last('logSwitched')).toMatchObject({ bytesBefore: 10 * 512 });
     expect(last('checkpointDone')).toMatchObject({ entries: 9 });
     await test.crash();
     await test.open();

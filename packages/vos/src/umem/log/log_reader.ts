@@ -4,8 +4,8 @@ import {
   SECTOR_BYTES,
   recordDecode,
   recordExtent,
-  resemblesPlace,
   sequenceIn,
+  staleExtent,
   type LogRecord,
   type RecordPlace,
 } from './log_record.js';
@@ -35,22 +35,15 @@ export async function* readRecords(file: LogFile, { generation, sequence }: Reco
   }
 }
 
-/** Whether the record of a place was begun at byte `at`. What else lies there may be a value that a user has chosen. */
-export async function wasBegun(file: LogFile, at: number, place: RecordPlace): Promise<boolean> {
-  const header = await new Window(file, Math.min(await file.size(), at + SECTOR_BYTES)).read(at, RECORD_HEADER_BYTES);
-  return header !== undefined && resemblesPlace(header, place);
-}
-
 /** Whether an intact record of a generation, from byte `from` on, says that the record `sequence` was durable. */
 export async function isKnownDurable(file: LogFile, from: number, { generation, sequence }: RecordPlace): Promise<boolean> {
-  const window = new Window(file, await file.size());
-  for (let at = from, limit = from + DAMAGE_BYTES_MAX; at <= limit;) {
+  const size = await file.size();
+  if (from === 0 && (await beginsStale(new Window(file, size), generation))) return false;
+  const window = new Window(file, size, WINDOW_BYTES);
+  for (let at = from, limit = from + DAMAGE_BYTES_MAX; at < limit;) {
     const header = await window.read(at, RECORD_HEADER_BYTES);
     if (!header) break;
-    const ahead = sequenceDistance(sequence, sequenceIn(header));
-    // Each record takes a sector at least, and the first one of a file may follow the damaged one.
-    const isInReach = ahead > 0 && ahead <= (at - from) / SECTOR_BYTES + 1;
-    const bytes = isInReach ? recordExtent(header, { generation, sequence: sequenceIn(header) }) : undefined;
+    const bytes = recordExtent(header, { generation, sequence: sequenceIn(header) });
     const whole = bytes === undefined ? undefined : await window.read(at, bytes);
     const record = whole && recordDecode(whole);
     if (record?.durable !== undefined && sequenceDistance(sequence, record.durable) >= 0) return true;
@@ -60,6 +53,14 @@ export async function isKnownDurable(file: LogFile, from: number, { generation, 
   return false;
 }
 
+/** Whether the file begins with an intact record of another generation, as after a clean close. This one has acknowledged nothing then. */
+async function beginsStale(window: Window, generation: number): Promise<boolean> {
+  const header = await window.read(0, RECORD_HEADER_BYTES);
+  const bytes = header && staleExtent(header, generation);
+  const whole = bytes === undefined ? undefined : await window.read(0, bytes);
+  return whole !== undefined && recordDecode(whole) !== undefined;
+}
+
 class Window {
   private buffer = Buffer.alloc(0);
   private start = 0;
@@ -67,13 +68,14 @@ class Window {
   constructor(
     private readonly file: LogFile,
     private readonly size: number,
+    private readonly bytesFirst = WINDOW_BYTES_FIRST,
   ) {}
 
   /** Bytes `at` to `at + bytes` of the file; undefined when it ends before. */
   async read(at: number, bytes: number): Promise<Buffer | undefined> {
     if (at + bytes > this.size) return undefined;
     if (at + bytes > this.start + this.buffer.length) {
-      const wanted = Math.min(this.size - at, Math.max(Math.min(WINDOW_BYTES_FIRST + at, WINDOW_BYTES), bytes));
+      const wanted = Math.min(this.size - at, Math.max(Math.min(this.bytesFirst + at, WINDOW_BYTES), bytes));
       const wider = Buffer.allocUnsafeSlow(Math.ceil(wanted / SECTOR_BYTES) * SECTOR_BYTES).subarray(0, wanted);
       const count = await this.file.read(wider, at);
       this.buffer = wider.subarray(0, count);

@@ -105,11 +105,10 @@ export function recordExtent(header: Buffer, { generation, sequence }: RecordPla
   return recordBytes(header.readUInt32LE(20), header.readUInt32LE(24));
 }
 
-/** Whether a header is that of this place, but for one flipped bit at most. */
-export function resemblesPlace(header: Buffer, { generation, sequence }: RecordPlace): boolean {
-  const differences = [header.readUInt32LE(0) ^ MAGIC, header.readUInt32LE(8) ^ generation, header.readUInt32LE(12) ^ sequence];
-  const [first = 0, ...others] = differences.filter((bits) => bits !== 0);
-  return others.length === 0 && (first & (first - 1)) === 0;
+/** As `recordExtent`, for a record of version 2 or later that is of any generation but this one. */
+export function staleExtent(header: Buffer, generation: number): number | undefined {
+  if (header.readUInt32LE(0) !== MAGIC || header.readUInt32LE(8) === generation) return undefined;
+  return recordBytes(header.readUInt32LE(20), header.readUInt32LE(24));
 }
 
 /** The sequence number that a header would have, if it is one of version 2 or later. */

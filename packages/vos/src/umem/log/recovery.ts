@@ -7,10 +7,11 @@ import { IndexKey } from '../../layout/index_key.js';
 import { Space } from '../../layout/spaces.js';
 import { writeReplayed } from '../checkpoint/checkpoint.js';
 import type { LmdbStore } from '../lmdb_store.js';
+import { generationAfterRecovery, isSecret } from './generation.js';
 import { replayOps } from './log_buffer.js';
 import type { LogFile } from './log_files.js';
 import { positionRead, positionReplace, type LogPosition } from './log_position.js';
-import { isKnownDurable, readRecords, wasBegun } from './log_reader.js';
+import { isKnownDurable, readRecords } from './log_reader.js';
 import type { DataSum, LogRecord } from './log_record.js';
 import { Overlay } from '../overlay.js';
 import { sequenceAfter, sequenceDistance } from './sequence.js';
@@ -66,11 +67,7 @@ export async function recover(
   if (records > 0) await makeDurable(files, verified, dataFile);
   const { newest, entries } = await collect(files, begin, records, dataFile);
   assert(records > 0 || (verified.length === 0 && entries === 0), 'a recovery applies only what it has made durable');
-  const position = {
-    // beyond all that is in the files: what a torn record left there must never match a new one
-    generation: sequenceAfter(begin.generation, 2),
-    sequence: sequenceAfter(begin.sequence, records),
-  };
+  const position = { generation: generationAfterRecovery(begin.generation), sequence: sequenceAfter(begin.sequence, records) };
   const rest = await apply(store, newest, position, deferral);
   const event = { type: 'replayed', records, entries, logBytes, isCut, ms: performance.now() - started } as const;
   return { position, event, ...rest };
@@ -259,8 +256,8 @@ async function* recordsFrom(files: readonly [LogFile, LogFile], begin: LogPositi
       part.intactBytes += record.bytes;
     }
   }
-  const begun = await Promise.all(parts.map(({ file, generation, intactBytes }) => wasBegun(file, intactBytes, { generation, sequence })));
-  if (!begun.includes(true)) return;
+  // a value could imitate the later record
+  if (!isSecret(begin.generation)) return;
   for (const { file, generation, intactBytes } of parts) {
     if (!(await isKnownDurable(file, intactBytes, { generation, sequence }))) continue;
     const ends = parts.map((part) => `log.${part.generation % 2} to ${part.intactBytes}`).join(' and ');

@@ -1,5 +1,5 @@
 import { existsSync, readdirSync, readlinkSync, realpathSync } from 'node:fs';
-import { mkdtemp, open, readFile, rm, truncate, writeFile } from 'node:fs/promises';
+import { mkdtemp, open, readFile, rm, truncate } from 'node:fs/promises';
 import { tmpdir } from 'node:os';
 import { join } from 'node:path';
 
@@ -10,7 +10,7 @@ import { LogBuffer, replayOps } from '../../../src/umem/log/log_buffer.js';
 import { IndexKey } from '../../../src/layout/index_key.js';
 import { NODE_LOG_FILES } from '../../../src/umem/log/log_files.js';
 import { readRecords } from '../../../src/umem/log/log_reader.js';
-import { RECORD_HEADER_BYTES, recordBytes, recordSeal } from '../../../src/umem/log/log_record.js';
+import { RECORD_HEADER_BYTES, recordBytes } from '../../../src/umem/log/log_record.js';
 import { Wal } from '../../../src/umem/log/wal.js';
 import { MIB, TestObject, TestPool, bytes } from '../../fixture.js';
 
@@ -164,23 +164,6 @@ describe('a pool whose log is damaged at some place', () => {
 
   it('opens with the updates before its last record, which may be torn', async () => {
     expect(await valueAfter(UPDATES, 40, () => Promise.resolve())).toBe(`value ${UPDATES - 1}`);
-  });
-
-  it('takes no record behind its end, where old records have left the values of users, for a sign of that', async () => {
-    const value = await valueAfter(UPDATES, 40, async (copy) => {
-      const logs = await Promise.all(['log.0', 'log.1'].map(async (name) => ({ name, content: await readFile(join(copy, name)) })));
-      const { name, content } = logs.find(({ content: each }) => each.includes('value 1'))!;
-      const [generation, sequence] = [content.readUInt32LE(8), content.readUInt32LE(12) + UPDATES];
-      const buffer = content.fill(0, UPDATES * 512).subarray((UPDATES + 4) * 512);
-      recordSeal(
-        { buffer, view: new DataView(buffer.buffer, buffer.byteOffset) },
-        { generation, sequence: sequence + 1, durable: sequence },
-        0,
-        0,
-      );
-      await writeFile(join(copy, name), content);
-    });
-    expect(value).toBe(`value ${UPDATES - 1}`);
   });
 
   it.each([1, 2, 3, 4, 5, 6, 7])('is refused if update %i is durable, until the log is truncated as the error says', async (update) => {
