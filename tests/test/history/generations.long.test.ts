@@ -32,10 +32,10 @@ const outcome = async (call: () => unknown) => {
   }
 };
 
-function mount(durability: Durability, usesLeases = true) {
+function mount(durability: Durability, usesLeases = true, trustsOwnSizes = false) {
   const losses: string[] = [];
   const onLoss = ({ call, path }: { call: string; path: string }) => void losses.push(`${call} ${path}`);
-  const mounted = vfsMount(dfs, { kernel: KERNEL, durability, usesLeases, times: TIMES, onLoss });
+  const mounted = vfsMount(dfs, { kernel: { ...KERNEL, trustsOwnSizes }, durability, usesLeases, times: TIMES, onLoss });
   const { vfs } = mounted;
   const open = async (name: string) => {
     const { node } = (await vfs.lookup(ROOT_ID, Buffer.from(name))) as Entry;
@@ -103,6 +103,23 @@ describe('after a rollback or an increment', () => {
     expect(await stored('a')).toBe('good');
   });
 
+  it('an inode whose size the kernel keeps stays refused after a lookup, whose reply may not have arrived', async () => {
+    await using mounted = mount('close', true, true);
+    const { vfs, open } = mounted;
+    const reading = { writes: false, fillsPages: false, isSync: false };
+    const old = await open('a');
+    await rollBack();
+    const renewed = await open('a');
+    const outcomes = async ({ node, file }: typeof old) => [
+      await outcome(async () => vfs.release((await vfs.open(node, reading)).file)),
+      await outcome(() => vfs.getAttributes(node)),
+      await outcome(() => vfs.setAttributes(node, { mode: 0o600 })),
+      await outcome(() => vfs.read(file, Buffer.alloc(4), 0n)),
+    ];
+    expect([await outcomes(old), await outcomes(renewed)]).toEqual([Array(4).fill('ESTALE'), Array(4).fill('done')]);
+    for (const { file } of [old, renewed]) await vfs.release(file);
+  });
+
   it('a part of an upload fails, because its first bytes are gone', async () => {
     const keyspace = await Keyspace.mount(container);
     const upload = await keyspace.createUpload('key', { uid: 0, gid: 0, gids: [0] }, '');
@@ -150,8 +167,14 @@ describe('after a rollback or an increment', () => {
     await buffering(() => vfs.write(file, BAD, 0n, BUFFERED));
     if (part === 'everything') await vfs.fsync(file);
     await rollBack();
-    const calls = [() => vfs.read(file, Buffer.alloc(10), 0n), () => vfs.getAttributes(file.node.id), () => vfs.seek(file, 'data', 0n)];
-    for (const call of calls) expect(await outcome(call)).toBe('ESTALE');
+    const sizes = [
+      async () => vfs.read(file, Buffer.alloc(10), 0n),
+      async () => (await vfs.getAttributes(file.node.id)).stat.size,
+      async () => vfs.seek(file, 'hole', 0n),
+    ];
+    // As of any removed file, stored content may still be readable.
+    const allowed = part === 'everything' ? ['ESTALE', BAD.length] : ['ESTALE'];
+    for (const size of sizes) expect(allowed).toContain(await size().then(Number, (error: { code: string }) => error.code));
     expect(await outcome(() => vfs.fsync(file))).toBe(part === 'everything' ? 'done' : 'EIO');
     await vfs.release(file);
   });

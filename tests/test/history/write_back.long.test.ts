@@ -1,5 +1,6 @@
 import { spawnSync, type ChildProcess } from 'node:child_process';
 import { appendFile, open, readFile, readdir, stat, writeFile } from 'node:fs/promises';
+import { constants } from 'node:os';
 
 import { TempSystem } from '../../src/index.js';
 import { ended, mountAt, mountObstacle } from '../../src/mounts.js';
@@ -57,11 +58,13 @@ const [SHORT, LONG] = ['short', 'long\n'.repeat(2000)];
     try {
       expect(spawnSync('flock', ['0'], { stdio: [file.fd] }).status).toBe(0);
       await rollBack();
-      await expect(file.read(Buffer.alloc(100), 0, 100, 0)).rejects.toMatchObject({ code: expect.stringMatching(/-116|ESTALE|EIO/) });
+      const read = () => file.read(Buffer.alloc(100), 0, 100, 0);
+      await expect(read()).rejects.toMatchObject({ errno: -constants.errno.ESTALE });
       expect(await readFile(path, 'utf8')).toBe(LONG);
+      await expect(read()).rejects.toMatchObject({ errno: -constants.errno.ESTALE });
       expect(canLock()).toBe(false);
     } finally {
-      await file.close().catch(() => undefined);
+      await file.close();
     }
     expect(canLock()).toBe(true);
   });

@@ -119,10 +119,9 @@ export class Mounted {
   }
 
   /** Counts a reference that the kernel is about to get. */
-  nodeEntry({ node, oid, stat, isRemoved, incarnation = 0 }: Attributes & Partial<Entry>): NodeEntry {
+  nodeEntry({ node, oid, stat, isRemoved }: Attributes): NodeEntry {
     this.references++;
-    const generation = this.generation + incarnation;
-    return { node: kernelNodeOf(this.source.number, node), generation, ino: this.ino(oid), stat, isRemoved };
+    return { node: kernelNodeOf(this.source.number, node), generation: this.generation, ino: this.ino(oid), stat, isRemoved };
   }
 
   /** If the reply does not reach the kernel, the reference is returned. */

@@ -97,8 +97,6 @@ export interface Attributes {
 
 /** An entry that exists. The caller gets a reference to the inode with it, which it returns by `forget`. */
 export interface Entry extends Attributes {
-  /** When it changes, the caller has to replace its inode. */
-  readonly incarnation: number;
   /** Of a directory: the value of its attribute `user.daos`, by which it can lead into another container. */
   readonly containerLink: Buffer | undefined;
   readonly nameMs: number;

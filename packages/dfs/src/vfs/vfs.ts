@@ -85,7 +85,7 @@ export class Vfs {
     const node = this.node(id);
     if (kernel.isCreating(node, thread)) return this.counted('STAT', kernel.attributes(node));
     return this.query('STAT', 'stat', (view) => {
-      this.context.sizes.requireCurrent(node, 'stat');
+      this.context.sizes.requireCurrent(node, id, 'stat');
       view.attributes(node);
       const extending = this.context.sizes.extend(node);
       const attributes = kernel.attributes(node);
@@ -98,6 +98,7 @@ export class Vfs {
   setAttributes(id: NodeId, update: AttributeUpdate, file?: VfsFile): Maybe<Attributes> {
     const { context } = this;
     const node = this.node(id);
+    context.sizes.requireCurrent(node, id, 'setattr');
     const { size, ...rest } = update;
     if (size !== undefined && !isFile(node.inode)) throw notRegularFile(node.inode, 'truncate', node.path);
     const generation = file?.generation ?? context.generations.current;
@@ -224,7 +225,7 @@ export class Vfs {
     const node = this.node(id);
     if (!isFile(node.inode)) throw notRegularFile(node.inode, 'open', node.path);
     return this.query('OPEN', 'open', (view) => {
-      context.sizes.requireCurrent(node, 'open');
+      context.sizes.requireCurrent(node, id, 'open');
       view.decided(node);
       if (node.state === 'freed') throw view.error('ESTALE', node, undefined, 'the file was removed');
       if (options.times.keepsData || options.times.attributesMs > 0) view.content(node);
@@ -244,7 +245,7 @@ export class Vfs {
   /** Returns the number of bytes read. `locksPages`: false if the kernel bypasses its page cache for this read. */
   async read(file: VfsFile, into: Buffer, offset: bigint, locksPages = true): Promise<number> {
     const length = await this.data.read(file, into, offset, locksPages);
-    this.context.sizes.requireCurrent(file.node, 'read');
+    this.context.sizes.requireCurrent(file.node, file.kernelId, 'read');
     this.options.metrics?.transferred('READ', length);
     return length;
   }

@@ -26,6 +26,7 @@ export class InodeCache {
   readonly nodesMax: number;
   /** In the order in which they are considered for eviction. */
   private readonly byId = new Map<NodeId, Node>();
+  private readonly byAlias = new Map<NodeId, Node>();
   private readonly byOid = new Map<bigint, Node>();
   /** The dkeys of the superblock's object. */
   private readonly singles = new Map<string, Holder>();
@@ -65,14 +66,19 @@ export class InodeCache {
 
   /** ESTALE for an ID that the caller holds no reference to. */
   get(id: NodeId): Node {
-    const node = this.byId.get(id);
+    const node = this.peek(id);
     if (!node) throw new DfsError('ESTALE', 'lookup', `inode ${id}`);
     node.isRecentlyUsed = true;
     return node;
   }
 
   peek(id: NodeId): Node | undefined {
-    return this.byId.get(id);
+    return this.byId.get(id) ?? this.byAlias.get(id);
+  }
+
+  addAlias(node: Node): void {
+    (node.aliases ??= []).push(++this.lastId);
+    this.byAlias.set(this.lastId, node);
   }
 
   find(oid: ObjectId): Node | undefined {
@@ -265,7 +271,7 @@ export class InodeCache {
     }
     void this.options.kernel.prune(referenced).then(() => {
       for (const { node: id } of referenced) {
-        const node = this.byId.get(id);
+        const node = this.peek(id);
         if (node?.lookups === 0 && this.isIdle(node)) this.evict(node);
       }
       this.trimmer = undefined;
@@ -274,6 +280,7 @@ export class InodeCache {
 
   private evict(node: Node): void {
     if (!this.byId.delete(node.id)) return;
+    for (const id of node.aliases ?? []) this.byAlias.delete(id);
     this.byOid.delete(objectIdToKey(node.oid));
     if (node.lease) this.leases.forget(node.lease);
     if (node.home.node === node) this.remove(node.home);

@@ -51,18 +51,26 @@ export class KernelCoherence {
     const attributesMs = this.tell(node, node.modifiedNs === undefined || node.directory ? options.times.attributesMs : 0, leasedMs);
     const isRemoved = state !== 'linked' || node.absence?.isRemoved === true || node.absence?.isOrphan === true;
     this.context.sizes.told(node, node.size);
-    return { node: node.id, oid: node.oid, stat: statOf(node, store.chunkSizeOf(node.inode)), isRemoved, attributesMs };
+    return { node: node.kernelId, oid: node.oid, stat: statOf(node, store.chunkSizeOf(node.inode)), isRemoved, attributesMs };
   }
 
   /** Gives the kernel a reference to a node. `dentry`: the name that it has for it. */
   entry(node: Node, dentry: Dentry | undefined): Entry {
     const { times } = this.context.options;
+    this.context.sizes.renew(node);
     const { oid, stat, isRemoved, attributesMs } = this.attributes(node);
     node.lookups++;
     node.isRecentlyUsed = true;
     const nameMs = dentry?.node === node ? this.tellName(dentry, node.directory ? times.directoryNameMs : times.nameMs) : 0;
-    const containerLink = node.directory && node.xattrs.get(LINK_XATTR);
-    return { node: node.id, incarnation: this.context.sizes.incarnation(node), oid, stat, isRemoved, attributesMs, nameMs, containerLink };
+    return {
+      node: node.kernelId,
+      oid,
+      stat,
+      isRemoved,
+      attributesMs,
+      nameMs,
+      containerLink: node.directory && node.xattrs.get(LINK_XATTR),
+    };
   }
 
   absent(holder: Holder, name: Buffer): Absent {
@@ -109,7 +117,7 @@ export class KernelCoherence {
     const isTold = (): boolean => toldUntilMs > clock.monotonicMs();
     if (told instanceof Node) {
       // The kernel does not know an inode until it has processed the reply that introduces it.
-      while (isTold() && (await kernel.invalidateAttributes(told.id)) === false && told.lookups > 0) await this.context.pause(1);
+      while (isTold() && (await kernel.invalidateAttributes(told.kernelId)) === false && told.lookups > 0) await this.context.pause(1);
     } else if (told.holder.owner && isTold()) await kernel.expireName(told.holder.owner.id, told.name);
     if (told.toldUntilMs === toldUntilMs) told.toldUntilMs = 0;
   }

@@ -75,7 +75,7 @@ export class KernelPages {
     this.watch(node);
     if (!usesLeases) return undefined;
     if (at !== offset) return this.revoke(node);
-    if (node.hasPages && !this.isLeased(node)) void kernel.invalidatePages(node.id, offset, length);
+    if (node.hasPages && !this.isLeased(node)) void kernel.invalidatePages(node.kernelId, offset, length);
     return undefined;
   }
 
@@ -87,11 +87,12 @@ export class KernelPages {
 
   /** Opens and recalls wait for it too. */
   dropRange(node: Node, offset?: bigint, length?: number): Promise<unknown> {
-    const all: Promise<unknown> = Promise.all([node.dropping, this.context.options.kernel.invalidatePages(node.id, offset, length)]).then(
-      () => {
-        if (node.dropping === all) node.dropping = undefined;
-      },
-    );
+    const all: Promise<unknown> = Promise.all([
+      node.dropping,
+      this.context.options.kernel.invalidatePages(node.kernelId, offset, length),
+    ]).then(() => {
+      if (node.dropping === all) node.dropping = undefined;
+    });
     return (node.dropping = all);
   }
 

@@ -3,6 +3,7 @@ import { andThen } from '@daos/gurt';
 import { RolledBack, isDfsError } from '../../error.js';
 import { isFile } from '../../layout.js';
 import type { Context } from '../context.js';
+import type { NodeId } from '../types.js';
 import type { Node } from './node.js';
 
 /** The size may need an unreachable target, and the notification can wait behind an invalidation, which waits for the pages of a read. */
@@ -16,7 +17,7 @@ const READ_WAIT_MS_MAX = 250;
  * `Node.kernelSize` is a lower bound. Only what the kernel cannot discard raises it, and every size that the kernel hears lowers it.
  *
  * A kernel that trusts its own sizes takes one only for a new inode. After a rollback its inodes of files therefore fail with ESTALE, and
- * the lookup that follows replaces them.
+ * the lookup that follows gives the file a new ID.
  */
 export class KernelSizes {
   constructor(private readonly context: Context) {}
@@ -66,19 +67,18 @@ export class KernelSizes {
     if (options.kernel.trustsOwnSizes) for (const node of cache.nodes) node.isKernelOutdated = isFile(node.inode);
   }
 
-  requireCurrent(node: Node, syscall: string): void {
-    if (node.isKernelOutdated) throw new RolledBack(syscall, node.path);
+  /** `id`: that of the kernel's inode from which a request has come. */
+  requireCurrent(node: Node, id: NodeId, syscall: string): void {
+    if (node.isKernelOutdated || id !== node.kernelId) throw new RolledBack(syscall, node.path);
   }
 
-  /** For an entry that the kernel is about to get. */
-  incarnation(node: Node): number {
-    const { entering, beganAt } = this.context.generations;
+  /** Before the kernel gets an entry of the node. */
+  renew(node: Node): void {
+    const { cache, generations } = this.context;
     // A listing can still reply with a size from before the rollback.
-    if (node.isKernelOutdated && !entering && node.contentAt >= beganAt) {
-      node.isKernelOutdated = false;
-      node.incarnation++;
-    }
-    return node.incarnation;
+    if (!node.isKernelOutdated || generations.entering || node.contentAt < generations.beganAt) return;
+    node.isKernelOutdated = false;
+    cache.addAlias(node);
   }
 
   private isBehind(node: Node): boolean {
@@ -92,10 +92,10 @@ export class KernelSizes {
     // Pages that are read from now on have the data up to this size. The file may be truncated meanwhile.
     const { size, kernelSize } = node;
     // A page with the old end has zeros where the file goes on now.
-    await kernel.invalidatePages(node.id, kernelSize > lockedEnd ? kernelSize : lockedEnd);
+    await kernel.invalidatePages(node.kernelId, kernelSize > lockedEnd ? kernelSize : lockedEnd);
     const extended = size < node.size ? size : node.size;
     if (!this.isBehind(node) || extended <= lockedEnd) return;
-    await kernel.extendSize?.(node.id, extended);
+    await kernel.extendSize?.(node.kernelId, extended);
     this.written(node, extended < node.size ? extended : node.size);
   }
 }

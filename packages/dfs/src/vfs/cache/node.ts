@@ -139,7 +139,8 @@ export class Node {
   kernelSize = 0n;
   /** The kernel keeps a size from before a rollback. */
   isKernelOutdated = false;
-  incarnation = 0;
+  /** The IDs that it has got after rollbacks. The kernel may still have an inode for each. */
+  aliases: NodeId[] | undefined;
   /** The tick at which the latest read began that found an end below `size`. */
   sizeRefutedAt = 0;
   /** Until then the kernel may use its attributes without asking. */
@@ -170,6 +171,10 @@ export class Node {
     public home: Dentry,
   ) {}
 
+  get kernelId(): NodeId {
+    return this.aliases?.at(-1) ?? this.id;
+  }
+
   get oid(): ObjectId {
     return this.inode.oid;
   }
@@ -198,8 +203,8 @@ export class Node {
   }
 
   get reference(): Reference {
-    const { id, oid, home, directory } = this;
-    return { node: id, oid, parent: home.holder.owner?.id ?? 0, name: home.name, isDirectory: directory !== undefined };
+    const { kernelId, oid, home, directory } = this;
+    return { node: kernelId, oid, parent: home.holder.owner?.id ?? 0, name: home.name, isDirectory: directory !== undefined };
   }
 
   /** For messages. */

@@ -10,7 +10,7 @@ import { requireCurrent, type Generation } from '../generations.js';
 import { PIECE_BYTES } from '../journal/streams.js';
 import { mayRaiseBound, reach } from '../store/reach.js';
 import type { Confirm } from '../store/store.js';
-import type { Maybe, OpenMode, WriteMode } from '../types.js';
+import type { Maybe, NodeId, OpenMode, WriteMode } from '../types.js';
 import { waitFor, type View } from '../view.js';
 
 /** From this length on a write bypasses the journal, unless it is in the file's first megabyte, which goes with its creation. */
@@ -24,6 +24,8 @@ export class VfsFile {
   /** The last failure that came before it was opened, which only an `fsync` reports, and only if none has. */
   readonly earlierFailure: Failure | undefined;
   reportedFailure: Failure | undefined;
+  /** @internal The ID by which it was opened. */
+  readonly kernelId: NodeId;
 
   constructor(
     /** @internal */
@@ -33,6 +35,7 @@ export class VfsFile {
     readonly generation: Generation,
   ) {
     this.earlierFailure = node.failure;
+    this.kernelId = node.kernelId;
     node.openCount++;
     if (mode.writes) node.writerCount++;
     if (mode.fillsPages) node.pageUserCount++;
