@@ -166,15 +166,26 @@ describe('after a rollback or an increment', () => {
     if (part === 'the creation') await vfs.fsync(file);
     await buffering(() => vfs.write(file, BAD, 0n, BUFFERED));
     if (part === 'everything') await vfs.fsync(file);
-    await rollBack();
-    const sizes = [
-      async () => vfs.read(file, Buffer.alloc(10), 0n),
+    const into = Buffer.alloc(10);
+    const calls = [
+      async () => into.subarray(0, await vfs.read(file, into, 0n)),
       async () => (await vfs.getAttributes(file.node.id)).stat.size,
-      async () => vfs.seek(file, 'hole', 0n),
+      () => vfs.seek(file, 'data', 0n),
     ];
-    // As of any removed file, stored content may still be readable.
-    const allowed = part === 'everything' ? ['ESTALE', BAD.length] : ['ESTALE'];
-    for (const size of sizes) expect(allowed).toContain(await size().then(Number, (error: { code: string }) => error.code));
+    // Without this reader, the rollback closes the last handle, and a target that closes the container in time serves no earlier epoch.
+    await site.using(
+      label,
+      async () => {
+        await rollBack();
+        if (part === 'everything') {
+          expect(await Promise.all(calls.map((call) => call()))).toEqual([BAD, 3n, 0n]);
+          // punches the file again, which was empty just before that
+          await rollBack();
+        }
+        for (const call of calls) expect(await outcome(call)).toBe('ESTALE');
+      },
+      'ro',
+    );
     expect(await outcome(() => vfs.fsync(file))).toBe(part === 'everything' ? 'done' : 'EIO');
     await vfs.release(file);
   });

@@ -1,12 +1,25 @@
-import { spawnSync, type ChildProcess } from 'node:child_process';
+import { spawn, spawnSync, type ChildProcess } from 'node:child_process';
 import { appendFile, open, readFile, readdir, stat, writeFile } from 'node:fs/promises';
 import { constants } from 'node:os';
+import { createInterface } from 'node:readline';
 
 import { TempSystem } from '../../src/index.js';
 import { ended, mountAt, mountObstacle } from '../../src/mounts.js';
 import { Site } from './site.js';
 
 const [SHORT, LONG] = ['short', 'long\n'.repeat(2000)];
+const HOLD_LOCK = `
+import contextlib, fcntl, os, sys
+fd = os.open(sys.argv[1], os.O_RDWR)
+fcntl.lockf(fd, fcntl.LOCK_EX)
+input('locked\\n')
+with contextlib.suppress(OSError): os.close(fd)
+input('closed\\n')`;
+const TRY_LOCK = `
+import fcntl, os, sys
+try: fcntl.lockf(os.open(sys.argv[1], os.O_RDWR), fcntl.LOCK_EX | fcntl.LOCK_NB)
+except BlockingIOError: print('busy')
+else: print('free')`;
 
 (mountObstacle() === undefined ? describe : describe.skip)('a mount with the write-back cache, after a rollback', () => {
   let site: Site, dfuse: ChildProcess, name: string, path: string;
@@ -67,5 +80,24 @@ const [SHORT, LONG] = ['short', 'long\n'.repeat(2000)];
       await file.close();
     }
     expect(canLock()).toBe(true);
+  });
+
+  it('releases a POSIX lock when its descriptor is closed, while its process goes on', async () => {
+    await replaceAfterSnapshot(LONG, SHORT);
+    const holder = spawn('python3', ['-uc', HOLD_LOCK, path], { stdio: ['pipe', 'pipe', 'inherit'] });
+    const lines = createInterface({ input: holder.stdout })[Symbol.asyncIterator]();
+    const tryLock = () => spawnSync('python3', ['-c', TRY_LOCK, path], { encoding: 'utf8' }).stdout.trim();
+    try {
+      expect((await lines.next()).value).toBe('locked');
+      await rollBack();
+      expect(await readFile(path, 'utf8')).toBe(LONG);
+      expect(tryLock()).toBe('busy');
+      holder.stdin.write('\n');
+      expect((await lines.next()).value).toBe('closed');
+      expect(tryLock()).toBe('free');
+    } finally {
+      holder.kill();
+      await ended(holder);
+    }
   });
 });

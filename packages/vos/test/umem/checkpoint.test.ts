@@ -29,12 +29,13 @@ function last(type: UmemEvent['type']): UmemEvent | undefined {
 describe('checkpoints', () => {
   it('are made when the log passes its threshold', async () => {
     test = await TestUmem.create({ logBytesMax: 20 * 512, checkpoint: { mode: 'lazy', frequencySeconds: 5, thresholdPercent: 50 } });
+    const { generation } = test.position;
     await putMany(9);
     expect(test.types()).toEqual(['replayed']);
     await putMany(1);
     await test.umem.settled();
     expect(test.types()).toEqual(['replayed', 'logSwitched', 'checkpointBegun', 'checkpointDone']);
-    expect(last('logSwitched')).toMatchObject({ bytesBefore: 10 * 512 });
+    expect(last('logSwitched')).toMatchObject({ generation: generation + 1, bytesBefore: 10 * 512 });
     expect(last('checkpointDone')).toMatchObject({ entries: 9 });
     await test.crash();
     await test.open();

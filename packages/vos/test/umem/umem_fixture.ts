@@ -7,6 +7,7 @@ import { crc32c } from '@node-rs/crc32';
 import { IndexKey } from '../../src/layout/index_key.js';
 import { LmdbUmem } from '../../src/umem/lmdb_umem.js';
 import { openLmdb, type LmdbStore } from '../../src/umem/lmdb_store.js';
+import { positionRead, type LogPosition } from '../../src/umem/log/log_position.js';
 import type { UmemEvent } from '../../src/umem/umem_event.js';
 import type { UmemOptions } from '../../src/umem/umem_options.js';
 import { testRoot } from '../fixture.js';
@@ -88,6 +89,11 @@ export class TestUmem {
   async destroy(): Promise<void> {
     await this.umem.close().catch(() => undefined);
     await rm(this.dir, { recursive: true, force: true });
+  }
+
+  /** Where a recovery would begin. */
+  get position(): LogPosition {
+    return positionRead(this.store as LmdbStore);
   }
 
   get paths(): { index: string; logs: readonly [string, string] } {
