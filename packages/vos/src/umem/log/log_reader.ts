@@ -15,8 +15,6 @@ import { sequenceAfter, sequenceDistance } from './sequence.js';
 const WINDOW_BYTES = 1024 * 1024;
 /** Most logs are empty: the window begins so small, and doubles. */
 const WINDOW_BYTES_FIRST = 16 * 1024;
-/** How far behind damage the next record is looked for: twice the size at which a batch is written. */
-const DAMAGE_BYTES_MAX = 2 * 1024 * 1024;
 
 /**
  * The intact records of a generation from `sequence` on, in order; none when the file holds another generation. A
@@ -40,7 +38,7 @@ export async function isKnownDurable(file: LogFile, from: number, { generation, 
   const size = await file.size();
   if (from === 0 && (await beginsStale(new Window(file, size), generation))) return false;
   const window = new Window(file, size, WINDOW_BYTES);
-  for (let at = from, limit = from + DAMAGE_BYTES_MAX; at < limit;) {
+  for (let at = from; at < size;) {
     const header = await window.read(at, RECORD_HEADER_BYTES);
     if (!header) break;
     const bytes = recordExtent(header, { generation, sequence: sequenceIn(header) });
@@ -48,7 +46,6 @@ export async function isKnownDurable(file: LogFile, from: number, { generation, 
     const record = whole && recordDecode(whole);
     if (record?.durable !== undefined && sequenceDistance(sequence, record.durable) >= 0) return true;
     at += record?.bytes ?? SECTOR_BYTES;
-    if (record) limit = at + DAMAGE_BYTES_MAX;
   }
   return false;
 }

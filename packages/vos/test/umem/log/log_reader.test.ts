@@ -4,6 +4,7 @@ import { openLmdb } from '../../../src/umem/lmdb_store.js';
 import { LogBuffer } from '../../../src/umem/log/log_buffer.js';
 import { positionRead, positionReplace, type LogPosition } from '../../../src/umem/log/log_position.js';
 import { RECORD_HEADER_BYTES, SECTOR_BYTES } from '../../../src/umem/log/log_record.js';
+import { MIB } from '../../fixture.js';
 import { TestUmem, keyOf } from '../umem_fixture.js';
 
 /** Per file; a sector each. */
@@ -30,9 +31,9 @@ async function position(next?: LogPosition): Promise<LogPosition> {
 }
 
 /** A record that says that all before it are durable. */
-function record(generation: number, sequence: number): Buffer {
+function record(generation: number, sequence: number, value = Buffer.from(`value ${sequence}`)): Buffer {
   const log = new LogBuffer();
-  log.put(keyOf('key'), Buffer.from(`value ${sequence}`));
+  log.put(keyOf('key'), value);
   return Buffer.from(log.buffer.subarray(0, log.seal({ generation, sequence, durable: sequence - 1 })));
 }
 
@@ -65,6 +66,17 @@ describe.each([
     { where: 'the first record of the second file', files: 2, file: 1, sector: 0, sectors: 1 },
   ])('in place of $where is refused', async ({ files, file, sector, sectors }) => {
     overwrite((await fill(files)) + file, sector, damage(sectors));
+    await expect(test.open()).rejects.toMatchObject(CORRUPT);
+  });
+
+  it.each([
+    { where: 'the header', sector: 0, sectors: 1 },
+    { where: 'the value', sector: 100, sectors: 1 },
+    { where: 'all', sector: 0, sectors: (3 * MIB) / SECTOR_BYTES },
+  ])('in $where of a record of 3 MiB is refused', async ({ sector, sectors }) => {
+    const { generation, sequence } = await position();
+    overwrite(generation, 0, Buffer.concat([record(generation, sequence, Buffer.alloc(3 * MIB, 'x')), record(generation, sequence + 1)]));
+    overwrite(generation, sector, damage(sectors));
     await expect(test.open()).rejects.toMatchObject(CORRUPT);
   });
 
