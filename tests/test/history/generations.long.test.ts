@@ -120,6 +120,32 @@ describe('after a rollback or an increment', () => {
     for (const { file } of [old, renewed]) await vfs.release(file);
   });
 
+  it('a recall does not wait for a new inode that the kernel has forgotten, while it keeps the old one', async () => {
+    const invalidateAttributes = jest.fn((_: number) => Promise.resolve(false));
+    const kernel = { ...KERNEL, trustsOwnSizes: true, invalidateAttributes };
+    const mounted = vfsMount(dfs, { kernel, durability: 'close', usesLeases: true, times: { ...TIMES, attributesMs: 60_000 } });
+    const lookUp = async () => (await mounted.vfs.lookup(ROOT_ID, Buffer.from('a'))) as Entry;
+    try {
+      const { node: old } = await lookUp();
+      invalidateAttributes.mockImplementation((id) => Promise.resolve(id === ROOT_ID || id === old));
+      await rollBack();
+      await until(() => invalidateAttributes.mock.calls.some(([id]) => id === old));
+      let renewed = old;
+      await until(async () => {
+        const { node, attributesMs } = await lookUp();
+        mounted.vfs.forget((renewed = node), 1);
+        return attributesMs > 0;
+      });
+      await site.using(label, async (owner) => {
+        const other = await dfsMount(owner, { posix: true });
+        await other.chmod('/a', 0o600).finally(() => other.umount());
+      });
+      expect(invalidateAttributes.mock.calls.filter(([id]) => id === renewed)).toHaveLength(1);
+    } finally {
+      await mounted.close();
+    }
+  });
+
   it('a part of an upload fails, because its first bytes are gone', async () => {
     const keyspace = await Keyspace.mount(container);
     const upload = await keyspace.createUpload('key', { uid: 0, gid: 0, gids: [0] }, '');

@@ -35,7 +35,7 @@ export class Generations {
   begin(): Promise<void> {
     const { cache, pages, sizes } = this.context;
     this.beganAt = cache.tick();
-    sizes.outdate();
+    sizes.invalidate();
     cache.leases.hasLostSince(cache.leases.losses);
     // Dirty pages have to be refused now. Later they could be written back through a file of the new generation.
     for (const node of cache.nodes) if (node.writerCount > 0) void pages.drop(node);

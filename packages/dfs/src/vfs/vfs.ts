@@ -75,6 +75,7 @@ export class Vfs {
     const node = this.context.cache.peek(id);
     if (!node) return;
     node.lookups -= lookups;
+    if (id === node.kernelId) node.currentLookups -= lookups;
     if (node.lookups === 0 && node.openCount === 0) node.hasPages = node.hasUnleasedPages = false;
     this.context.cache.release(node);
   }

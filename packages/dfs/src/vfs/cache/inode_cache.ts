@@ -79,6 +79,7 @@ export class InodeCache {
   addAlias(node: Node): void {
     (node.aliases ??= []).push(++this.lastId);
     this.byAlias.set(this.lastId, node);
+    node.currentLookups = 0;
   }
 
   find(oid: ObjectId): Node | undefined {

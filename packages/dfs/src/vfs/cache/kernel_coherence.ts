@@ -60,6 +60,7 @@ export class KernelCoherence {
     this.context.sizes.renew(node);
     const { oid, stat, isRemoved, attributesMs } = this.attributes(node);
     node.lookups++;
+    node.currentLookups++;
     node.isRecentlyUsed = true;
     const nameMs = dentry?.node === node ? this.tellName(dentry, node.directory ? times.directoryNameMs : times.nameMs) : 0;
     return {
@@ -117,7 +118,8 @@ export class KernelCoherence {
     const isTold = (): boolean => toldUntilMs > clock.monotonicMs();
     if (told instanceof Node) {
       // The kernel does not know an inode until it has processed the reply that introduces it.
-      while (isTold() && (await kernel.invalidateAttributes(told.kernelId)) === false && told.lookups > 0) await this.context.pause(1);
+      while (isTold() && (await kernel.invalidateAttributes(told.kernelId)) === false && told.currentLookups > 0)
+        await this.context.pause(1);
     } else if (told.holder.owner && isTold()) await kernel.expireName(told.holder.owner.id, told.name);
     if (told.toldUntilMs === toldUntilMs) told.toldUntilMs = 0;
   }

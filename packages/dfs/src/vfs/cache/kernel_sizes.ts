@@ -62,22 +62,22 @@ export class KernelSizes {
   }
 
   /** A new generation of the container has begun. */
-  outdate(): void {
+  invalidate(): void {
     const { cache, options } = this.context;
-    if (options.kernel.trustsOwnSizes) for (const node of cache.nodes) node.isKernelOutdated = isFile(node.inode);
+    if (options.kernel.trustsOwnSizes) for (const node of cache.nodes) node.isKernelStale = isFile(node.inode);
   }
 
   /** `id`: that of the kernel's inode from which a request has come. */
   requireCurrent(node: Node, id: NodeId, syscall: string): void {
-    if (node.isKernelOutdated || id !== node.kernelId) throw new RolledBack(syscall, node.path);
+    if (node.isKernelStale || id !== node.kernelId) throw new RolledBack(syscall, node.path);
   }
 
   /** Before the kernel gets an entry of the node. */
   renew(node: Node): void {
     const { cache, generations } = this.context;
     // A listing can still reply with a size from before the rollback.
-    if (!node.isKernelOutdated || generations.entering || node.contentAt < generations.beganAt) return;
-    node.isKernelOutdated = false;
+    if (!node.isKernelStale || generations.entering || node.contentAt < generations.beganAt) return;
+    node.isKernelStale = false;
     cache.addAlias(node);
   }
 

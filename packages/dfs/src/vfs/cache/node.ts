@@ -138,9 +138,11 @@ export class Node {
   /** The kernel's size of it is at least this. See `KernelSizes`. */
   kernelSize = 0n;
   /** The kernel keeps a size from before a rollback. */
-  isKernelOutdated = false;
+  isKernelStale = false;
   /** The IDs that it has got after rollbacks. The kernel may still have an inode for each. */
   aliases: NodeId[] | undefined;
+  /** The kernel's references to the inode of `kernelId` alone. */
+  currentLookups = 0;
   /** The tick at which the latest read began that found an end below `size`. */
   sizeRefutedAt = 0;
   /** Until then the kernel may use its attributes without asking. */
