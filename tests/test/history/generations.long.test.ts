@@ -123,24 +123,25 @@ describe('after a rollback or an increment', () => {
   it('a recall does not wait for a new inode that the kernel has forgotten, while it keeps the old one', async () => {
     const invalidateAttributes = jest.fn((_: number) => Promise.resolve(false));
     const kernel = { ...KERNEL, trustsOwnSizes: true, invalidateAttributes };
-    const mounted = vfsMount(dfs, { kernel, durability: 'close', usesLeases: true, times: { ...TIMES, attributesMs: 60_000 } });
+    const times = { ...TIMES, attributesMs: 600_000, trustsNames: true };
+    const mounted = vfsMount(dfs, { kernel, durability: 'close', usesLeases: true, times });
     const lookUp = async () => (await mounted.vfs.lookup(ROOT_ID, Buffer.from('a'))) as Entry;
     try {
       const { node: old } = await lookUp();
       invalidateAttributes.mockImplementation((id) => Promise.resolve(id === ROOT_ID || id === old));
       await rollBack();
-      await until(() => invalidateAttributes.mock.calls.some(([id]) => id === old));
-      let renewed = old;
+      const invalidations = () => invalidateAttributes.mock.calls.filter(([id]) => id !== ROOT_ID && id !== old).length;
+      // The first lookups may get no lease.
       await until(async () => {
-        const { node, attributesMs } = await lookUp();
-        mounted.vfs.forget((renewed = node), 1);
-        return attributesMs > 0;
+        mounted.vfs.forget((await lookUp()).node, 1);
+        await site.using(label, async (owner) => {
+          const other = await dfsMount(owner, { posix: true });
+          await other.chmod('/a', 0o600).finally(() => other.umount());
+        });
+        return invalidations() > 0;
       });
-      await site.using(label, async (owner) => {
-        const other = await dfsMount(owner, { posix: true });
-        await other.chmod('/a', 0o600).finally(() => other.umount());
-      });
-      expect(invalidateAttributes.mock.calls.filter(([id]) => id === renewed)).toHaveLength(1);
+      // one for each lease that covers it: the directory's and its own
+      expect(invalidations()).toBeLessThanOrEqual(2);
     } finally {
       await mounted.close();
     }
