@@ -16,7 +16,7 @@ export interface UmemTuning {
   readonly sliceEntries: number;
   /**
    * A batch that has grown to this is closed with the next caller that waits for it, though another one may be on its way: it
-   * bounds the size of a record.
+   * keeps most records near this size, but is no limit.
    */
   readonly batchBytesMax: number;
   /** Limit of one log file: the log, since the other file only waits for its checkpoint. */
