@@ -2,6 +2,7 @@ import { LruMap } from '@daos/gurt';
 import { DaosError, UUID_NIL, isDaosError, type Epoch, type Uuid } from '@daos/common';
 import { tlsKey, TlsTag, type TargetXstream } from '@daos/engine';
 import { POOL_CHILDREN, dsPoolChildLookup, type DsPoolChild, type PoolChildren } from '@daos/pool/ds';
+import { checkAttached } from '@daos/pool/internal';
 import type { ScrubPlace, VosContainer, VosTier } from '@daos/vos';
 
 import { GRANT_HAS_QUOTA, GRANT_IN_REWRITE } from '../types.js';
@@ -243,7 +244,7 @@ export class ContTarget {
     }
   }
 
-  /** Removes the container and its data from this target. Nothing there is success. */
+  /** Removes the container and its data from this target. Nothing there is success. A detached index then fails with DER_NVME_IO. */
   async destroy({ pool, container }: ContUuids): Promise<void> {
     for (const [uuid, { poolUuid, containerUuid }] of this.handles) {
       if (poolUuid === pool && containerUuid === container) this.forget(uuid);
@@ -256,7 +257,8 @@ export class ContTarget {
       this.quotas.leave(pool, container);
       this.undos.leave(pool, container);
       await Promise.all([aggregation.leave(pool, container), this.worksEnd(`${pool}/${container}`)]);
-      await dsPoolChildLookup(this.xs, pool).vos.containerDestroy(container);
+      const child = dsPoolChildLookup(this.xs, pool);
+      await child.vos.containerDestroy(container).finally(() => checkAttached(child, this.xs.target));
     } catch (error) {
       if (!isDaosError(error, 'NONEXIST')) throw error;
     } finally {

@@ -15,6 +15,7 @@ export { poolChangeTargets } from './membership/map_change.js';
 export { OnlyCopyMark, reportOnlyCopy } from './devices/only_copy.js';
 export { prepareFaultyTargets } from './membership/own_targets.js';
 export { absencesUpdate } from './membership/absences.js';
+export { checkAttached } from './shard/child.js';
 export { PoolDirectories } from './shard/storage.js';
 export { engineLevel } from './level/engines.js';
 export { dsPoolSvcLevel } from './level/status.js';

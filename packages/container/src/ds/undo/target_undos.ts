@@ -1,6 +1,7 @@
-import { DaosError, isDaosError, type EpochRange, type Uuid } from '@daos/common';
+import { isDaosError, type EpochRange, type Uuid } from '@daos/common';
 import type { TargetXstream } from '@daos/engine';
 import { dsPoolChildLookup } from '@daos/pool/ds';
+import { checkAttached } from '@daos/pool/internal';
 import type { VosContainer } from '@daos/vos';
 import { vosUndo } from '@daos/vos/internal';
 
@@ -31,7 +32,7 @@ export class TargetUndos {
   /** True when nothing of the range is left, durably. A detached index discards it too, and then fails with DER_NVME_IO. */
   async discard(request: DiscardRequest): Promise<boolean> {
     // A container that was never opened here has nothing to discard, but a pool that has not started may.
-    const { isDetached } = dsPoolChildLookup(this.xs, request.pool);
+    const child = dsPoolChildLookup(this.xs, request.pool);
     this.xs.hlc.receive(request.hi);
     const job =
       [...this.jobs].find(({ pool, container }) => pool === request.pool && container === request.container) ?? this.start(request);
@@ -39,8 +40,7 @@ export class TargetUndos {
     if (this.jobs.has(job)) return false;
     await job.done;
     if (job.lo !== request.lo || job.hi !== request.hi) return false;
-    // The original still has the range, and serves again if the device returns.
-    if (isDetached) throw new DaosError('NVME_IO', `the device of target ${this.xs.target} is faulty`);
+    checkAttached(child, this.xs.target);
     return true;
   }
 

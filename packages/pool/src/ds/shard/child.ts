@@ -315,6 +315,11 @@ export function dsPoolChildLookup(xs: TargetXstream, pool: Uuid): DsPoolChild {
   return xs.tls(POOL_CHILDREN).lookup(pool);
 }
 
+/** DER_NVME_IO for a detached index. A change to it does not reach the original, which serves again if the device returns. */
+export function checkAttached({ isDetached }: DsPoolChild, target: number): void {
+  if (isDetached) throw new DaosError('NVME_IO', `the device of target ${target} is faulty`);
+}
+
 export function startChildren(xs: TargetXstream, openData?: DataOpener): PoolChildren {
   const children = new PoolChildren(xs.target, xs.hlc, xs.sched, openData);
   xs.provide(POOL_CHILDREN, children);

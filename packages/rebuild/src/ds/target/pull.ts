@@ -15,6 +15,7 @@ import { ReqType } from '@daos/engine';
 import { Semaphore, assert, getLogger } from '@daos/gurt';
 import type { ReadOutline } from '@daos/object/internal';
 import type { ShardPlace } from '@daos/placement';
+import { checkAttached } from '@daos/pool/internal';
 import {
   TierFullError,
   VosDoubts,
@@ -152,7 +153,7 @@ export class Pull {
   private async fillOnce(shard: MissingShardMessage): Promise<void> {
     const { context } = this;
     const { container } = shard;
-    if (context.child.isDetached) throw new DaosError('NVME_IO', `the device of target ${context.self.target} is faulty`);
+    checkAttached(context.child, context.self.target);
     const settled = await this.prepare(container);
     if (settled === undefined) return;
     const places = this.sourcesOf(shard);
