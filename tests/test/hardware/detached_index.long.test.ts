@@ -38,7 +38,7 @@ it("a container that is destroyed while a faulty device's index is detached leav
   const doomed = await users.container('tank', 'doomed', REDUNDANT);
   await (await arraysIn(doomed)).write(0, 300 * KIB);
   await doomed.close();
-  const { uuid: pool } = await users.daos.poolConnect('tank');
+  const pool = await users.daos.poolConnect('tank');
   const { host, uuid } = (await users.devices(2))[0]!;
   await users.dmg('pool set-prop tank auto_reintegrate:off');
   await users.dmg('system stop --ranks 1');
@@ -48,16 +48,18 @@ it("a container that is destroyed while a faulty device's index is detached leav
   // The index is detached for the return of rank 1, and stays so if that is not completed.
   const returning = await temp.pidOfRank(1);
   const reintegrating = temp.dmg('pool reintegrate tank --ranks 1'.split(' '));
-  await until(() => existsSync(join(temp.storageOf(2), 'scm', pool, 'vos-0', 'detached')), 2);
+  await until(() => existsSync(join(temp.storageOf(2), 'scm', pool.uuid, 'vos-0', 'detached')), 2);
   process.kill(returning, 'SIGSTOP');
   await users.dmg('system stop --force --ranks 1');
   await reintegrating;
-  const { stderr } = await temp.daos(['container', 'destroy', 'tank', 'doomed']);
+  const refusal = await pool.contDestroy('doomed', { timeoutMs: 20_000 }).then(() => '', String);
 
   await users.dmg(`storage replace nvme --host ${host} --old-uuid ${uuid} --new-uuid ${uuid}`);
   await users.dmg('system start --ranks 1');
   await users.dmg('pool reintegrate tank --ranks 1');
   await users.rebuilt(0);
   await until(async () => (await usedKib()) < 300, 1000);
-  expect(stderr).toContain('the device of target 0 is faulty');
+  expect(refusal).toContain('the device of target 0 is faulty');
+  // as a closed shard would say
+  expect(refusal).not.toContain('replace it');
 }, 400_000);
