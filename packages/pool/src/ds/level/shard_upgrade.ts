@@ -8,7 +8,7 @@ import { LAYOUT_VERSION, LayoutVersion, vosPoolUpgradeLayout } from '@daos/vos';
 import { POOL_TGT_LAYOUTS } from '../../level_rpc.js';
 import { POOL_TGT_UPGRADE } from '../../rpc.js';
 import type { PoolService } from '../service/pool_service.js';
-import type { PoolChildren } from '../shard/child.js';
+import { checkAttached, type PoolChildren } from '../shard/child.js';
 import type { PoolSystem } from '../system.js';
 
 const SHARD_LAYOUT = 'pool.shardLayout';
@@ -93,6 +93,7 @@ export function startShardUpgrade(xs: TargetXstream, children: PoolChildren): vo
   });
   xs.operation(UPGRADE_SHARD, async (pool: Uuid) => {
     if (layoutOf(pool) === LAYOUT_VERSION) return;
+    checkAttached({ isDetached: children.isDetached(pool) }, xs.target);
     rewriting.set(pool, layoutOf(pool));
     await children.rewrite(pool, ({ dir }, signal) => vosPoolUpgradeLayout(dir, signal)).finally(() => rewriting.delete(pool));
     log.info(`pool ${pool}: the shard of target ${xs.target} has layout ${LAYOUT_VERSION} now`);

@@ -316,7 +316,7 @@ export function dsPoolChildLookup(xs: TargetXstream, pool: Uuid): DsPoolChild {
 }
 
 /** DER_NVME_IO for a detached index. A change to it does not reach the original, which serves again if the device returns. */
-export function checkAttached({ isDetached }: DsPoolChild, target: number): void {
+export function checkAttached({ isDetached }: Pick<DsPoolChild, 'isDetached'>, target: number): void {
   if (isDetached) throw new DaosError('NVME_IO', `the device of target ${target} is faulty`);
 }
 

@@ -7,6 +7,7 @@ import { DTX_IDS_MAX } from '@daos/dtx/rpc';
 import { ReqType, type Xstream } from '@daos/engine';
 import { newest } from '@daos/object/internal';
 import { POOL_CHILDREN, checkServer, dsPoolChildLookup } from '@daos/pool/ds';
+import { checkAttached } from '@daos/pool/internal';
 import {
   vosDtxCommitted,
   vosShardCopy,
@@ -68,8 +69,9 @@ function serveSessions(xs: Xstream, sessions: Sessions, endRun: (pool: Uuid) => 
       return { output: {} };
     });
   serve(rpcs.RECONCILE_OPEN, async ({ pool, session, isExclusive }) => {
-    const { lease } = dsPoolChildLookup(xs, pool);
-    if (!isExclusive) lease.checkCurrent();
+    const child = dsPoolChildLookup(xs, pool);
+    checkAttached(child, xs.target);
+    if (!isExclusive) child.lease.checkCurrent();
     await sessions.open({ pool, session });
     if (isExclusive) await Promise.all([sessions.endAll(pool, session), endRun(pool)]);
   });

@@ -3,6 +3,7 @@ import { dsContShard } from '@daos/container/ds';
 import { DaosError, type Epoch, type Recx, type Uuid } from '@daos/common';
 import { ReqType } from '@daos/engine';
 import { checkServer, dsPoolChildLookup } from '@daos/pool/ds';
+import { checkAttached } from '@daos/pool/internal';
 import { DtxHandle, type VosContainer } from '@daos/vos';
 
 import { OBJ_EC_AGGREGATE, OBJ_EC_CELLS, type ObjCodedArray } from '../../../rpc.js';
@@ -19,8 +20,10 @@ export function serveEncoding(target: ObjTarget, withShard?: WithShard): void {
   const work: WithShard =
     withShard ??
     ((pool, container, what) => {
+      const child = dsPoolChildLookup(xs, pool);
+      checkAttached(child, xs.target);
       // Parity of cells from different moments would make their mixture look like one write.
-      dsPoolChildLookup(xs, pool).lease.checkCurrent();
+      child.lease.checkCurrent();
       return dsContShard(xs, pool, container, what);
     });
   xs.handle(
