@@ -75,6 +75,7 @@ export class Engines {
   private readonly absent = new Set<number>();
   scmMib = 64;
   nvmeMib = 64;
+  poolProps: Parameters<typeof dsPoolSvcCreate>[1]['props'] = [];
   private groupVersion = 1;
   private generation = 0;
 
@@ -88,7 +89,7 @@ export class Engines {
       ranks: Array.from({ length: poolRanks }, (_, rank) => rank),
       targetsPerRank: TARGETS,
       svcRanks: [0],
-      props: [],
+      props: this.poolProps,
       owner: 'alice@',
       group: 'team@',
     });

@@ -1,6 +1,6 @@
 import { createHash } from 'node:crypto';
 
-import { ContProp, DaosError, EPOCH_MAX, IodType, ObjectType, objectClassByName, objectIdEncode } from '@daos/common';
+import { ContProp, DaosError, EPOCH_MAX, IodType, ObjectType, PoolProp, objectClassByName, objectIdEncode } from '@daos/common';
 import { dcContCreate, dcContOpen } from '@daos/container/dc';
 import { ContOpenFlag } from '@daos/container/rpc';
 import { dcObjFetch, dcObjOpen, dcObjUpdate } from '@daos/object/dc';
@@ -17,6 +17,13 @@ const REPAIR_FAULTS = [
   [8, 'time out'],
   [8, 'are damaged'],
 ] as const;
+
+/** Aggregation would remove the corrupt versions that have been overwritten. */
+function withoutAggregation(): Engines {
+  const engines = new Engines();
+  engines.poolProps = [{ number: PoolProp.RECLAIM, value: 0n }];
+  return engines;
+}
 
 function objectsOf(cont: Awaited<ReturnType<typeof dcContOpen>>, className: string, count: number) {
   const { redundancy, groupCount } = objectClassByName(className)!;
@@ -59,7 +66,7 @@ describe.each(['with', 'without'])('an only copy %s checksums that is damaged on
 
 describe.each(['S1', 'RP_2G1'])('the last copies of %s objects, which returning ranks hand over to a new one,', (className) => {
   let engines: Engines;
-  beforeEach(() => (engines = new Engines()).start(4, 3));
+  beforeEach(() => (engines = withoutAggregation()).start(4, 3));
   afterEach(() => engines.stop());
 
   async function move(change: Promise<{ mapVersion: number }>, without: number[] = []): Promise<number> {
@@ -116,7 +123,7 @@ describe.each(['S1', 'RP_2G1'])('the last copies of %s objects, which returning 
 });
 
 it('an only copy that is stored corrupt on a returning rank is repaired before its stand-in gives it up', async () => {
-  const engines = new Engines();
+  const engines = withoutAggregation();
   await engines.start(2);
   try {
     const pool = await engines.connect();
