@@ -25,6 +25,7 @@ class Fixture {
   isHeld = false;
   status = 0;
   cleaningStatus = 0;
+  refusal: DerName | undefined;
   leader = this.leaderOf(1n);
 
   /** Another replica of the pool's service leads. */
@@ -67,7 +68,11 @@ class Fixture {
       tell: (event) => void this.events.push(event),
       pool: poolOf(this),
       engines: {
-        prepare: async (rank, run) => (this.note('prepare', rank, run), 7n),
+        prepare: async (rank, run) => {
+          this.note('prepare', rank, run);
+          if (this.refusal && run.op === RebuildOp.REBUILD) throw new DaosError(this.refusal);
+          return 7n;
+        },
         start: async (rank, run) => this.note('start', rank, run),
         startAnnounced: async (rank, run) => this.note('start', rank, run),
         seal: async () => undefined,
@@ -175,6 +180,14 @@ describe('the leader of rebuild', () => {
     await pool.pass(10_000);
     expect(pool.stateOf(2)).toBe(DOWNOUT);
     expect(pool.leader.state).toMatchObject({ state: 'done', errorStatus: 0, ...TOTAL });
+  });
+
+  it('deletes what clients wrote to the destinations of a change that is taken back before any copying', async () => {
+    pool.refusal = 'NVME_IO';
+    pool.change(MapOp.DRAIN, [3], 0);
+    await pool.pass(1000);
+    expect(pool.stateOf(3)).toBe(UPIN);
+    expect(pool.calls).toEqual(['prepare REBUILD 2', 'prepare RECLAIM 3', 'start RECLAIM 3']);
   });
 
   it('lets a parked change wait for another one', async () => {

@@ -373,7 +373,8 @@ export class RebuildLeader {
   private changeMap(current: Current, change: RebuildMapChange, error?: DaosError): Promise<void> {
     current.isEnding = true;
     const last = this.outcome(current, error);
-    return this.save({ stoppedVersion: 0, last }, (record) => this.options.pool.changeMap(change, record));
+    // Clients write to the destinations even if no run has begun to copy.
+    return this.save({ stoppedVersion: 0, last, isUnclean: true }, (record) => this.options.pool.changeMap(change, record));
   }
 
   private save(
