@@ -82,10 +82,10 @@ function sourcesOf({ oid }: UnitOid, shard: number, readable: readonly ShardPlac
 
 /** The places that know whether an object still exists of which this target has to fill a shard; none when it has not. */
 export function witnessesOfOwn(placement: Placement, unit: UnitOid, self: Self, rules: Rules): readonly ShardPlace[] {
-  const { oid, shard, layoutVersion } = unit;
+  const { oid, shard } = unit;
   const isOwn = (place: ShardPlace): boolean => isAt(place, self) && place.shard === shard;
   const readable = readableGroup(placement, unit, rules);
-  if (readable.some(isOwn) || !placement.placeObject(oid, { ...rules, layoutVersion }).shards.some(isOwn)) return [];
+  if (readable.some(isOwn) || !isDestination(placement, unit, self, rules)) return [];
   const [source] = sourcesOf(unit, shard, readable);
   // any one shard of an erasure-coded group may have nothing of the object
   return source ? [source] : readable.length >= objectIdClass(oid).dataCells ? readable : [];
@@ -120,7 +120,12 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
   const { shards } = placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true });
   if (!isFailed) return shards.some(isOwn);
   // a destination starts empty
-  return shards[shard]?.reintegrating === true && !placement.placeObject(oid, { ...rules, layoutVersion }).shards.some(isOwn);
+  return shards[shard]?.reintegrating === true && !isDestination(placement, unit, self, rules);
+}
+
+/** Whether a shard belongs on this target once the running changes have ended. */
+export function isDestination(placement: Placement, { oid, shard, layoutVersion }: UnitOid, self: Self, rules: Rules): boolean {
+  return placement.placeObject(oid, { ...rules, layoutVersion }).shards.some((place) => isAt(place, self) && place.shard === shard);
 }
 
 /** How many fault domains a shard's redundancy group can lose in the worst case; shards that share a domain fail together. */

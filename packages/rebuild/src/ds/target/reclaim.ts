@@ -1,17 +1,24 @@
 import { dsContShard } from '@daos/container/ds';
 import { isDaosError, type UnitOid, type Uuid } from '@daos/common';
+import { checkAttached } from '@daos/pool/internal';
 
 import { RebuildOp } from '../../rpc.js';
-import { isNeeded } from './placement_plan.js';
+import { isDestination, isNeeded } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { scanObjects } from './scan.js';
 
-/** Deletes the shards that the pool does not count on here: their versions up to the run's epoch. */
+/**
+ * Deletes the shards that the pool does not count on here: their versions up to the run's epoch.
+ * A detached index cannot delete them from its original, and throws DER_NVME_IO. So that a salvage can go on, FAIL_RECLAIM leaves those
+ * that the movement does not fill to the RECLAIM after it.
+ */
 export async function reclaim(context: RunContext): Promise<void> {
-  const { counts, placement, self, settings } = context;
-  const { op } = settings;
+  const { child, counts, placement, self, settings } = context;
+  const isFailed = settings.op === RebuildOp.FAIL_RECLAIM;
   await scanObjects(context, async (container, { oid }, rules) => {
-    if (isNeeded(placement, oid, self, rules, op === RebuildOp.FAIL_RECLAIM)) return;
+    if (isNeeded(placement, oid, self, rules, isFailed)) return;
+    if (child.isDetached && isFailed && !isDestination(placement, oid, self, rules)) return;
+    checkAttached(child, self.target);
     counts.found++;
     if (await discardShard(context, container, oid)) counts.objects++;
   });
