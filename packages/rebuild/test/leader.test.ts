@@ -1,4 +1,4 @@
-import { ComponentStatus, DaosError, MapOp, poolMapBuild, poolMapUpdate, type DerName } from '@daos/common';
+import { ComponentStatus, DaosError, MapOp, poolMapBuild, poolMapExclude, poolMapUpdate, type DerName } from '@daos/common';
 import { ManualClock } from '@daos/gurt/testing';
 
 import { RebuildLeader } from '../src/ds/leader/rebuild_leader.js';
@@ -190,6 +190,30 @@ describe('the leader of rebuild', () => {
     expect(pool.calls).toEqual(['prepare REBUILD 2', 'prepare RECLAIM 3', 'start RECLAIM 3']);
   });
 
+  it('deletes what clients wrote to the destinations of a reintegration that an exclusion takes back', async () => {
+    pool.change(MapOp.EXCLUDE, [3], 0);
+    await pool.pass(1000);
+    pool.change(MapOp.REINT, [3], 'parked');
+    pool.calls.length = 0;
+    pool.setMap(poolMapExclude(pool.map, [3]).map);
+    await pool.pass(1000);
+    expect(pool.stateOf(3)).toBe(DOWNOUT);
+    expect(pool.calls).toEqual([`prepare RECLAIM ${pool.map.version}`, `start RECLAIM ${pool.map.version}`]);
+  });
+
+  it('takes a drain back whose destination on a faulty device cannot be emptied, and cleans the next map at once', async () => {
+    pool.cleaningStatus = new DaosError('NVME_IO').status;
+    pool.change(MapOp.DRAIN, [3], 0);
+    await pool.replaceLeader(2n);
+    await pool.pass(1000);
+    expect(pool.stateOf(3)).toBe(UPIN);
+    expect(pool.events.at(-1)).toMatchObject({ kind: 'failed' });
+    pool.cleaningStatus = 0;
+    pool.change(MapOp.EXCLUDE, [2], 0);
+    await pool.pass(1000);
+    expect(pool.stateOf(2)).toBe(DOWNOUT);
+  });
+
   it('lets a parked change wait for another one', async () => {
     pool.change(MapOp.EXCLUDE, [3], 'parked');
     await pool.pass(60_000);
@@ -287,6 +311,15 @@ describe('the leader of rebuild', () => {
       await pool.pass(20_000);
       expect(pool.stateOf(3)).toBe(UPIN);
       expect(pool.record.isUnclean).toBe(false);
+    });
+
+    it('gives up superfluous copies that cannot be deleted, by force only', async () => {
+      pool.cleaningStatus = new DaosError('NVME_IO').status;
+      pool.change(MapOp.EXCLUDE, [3], 0);
+      await pool.pass(1000);
+      await expect(stop()).rejects.toMatchObject({ der: 'BUSY' });
+      await stop(true);
+      expect([pool.leader.state.state, pool.record.isUnclean]).toEqual(['idle', true]);
     });
 
     it('is refused while another change waits behind the end of a failed one (DER_NO_PERM)', async () => {

@@ -52,6 +52,8 @@ interface Current {
   counts: RebuildCounts;
   /** Its outcome is being stored: a change of the map is its own, or makes that fail. */
   isEnding: boolean;
+  /** All engines have passed PREPARE for a deletion. */
+  isDeleting?: boolean;
 }
 
 /**
@@ -79,6 +81,8 @@ export class RebuildLeader {
   private failedVersion = 0;
   /** The map that was seen last has data to be moved. */
   private wasMoving = false;
+  /** It also has a change that can be taken back. */
+  private wasRevertible = false;
   /**
    * The map has changed before all was moved. Clients have written to places that it has given up since; should it choose them again, what they
    * have is old, and what was deleted meanwhile would rise again.
@@ -101,6 +105,7 @@ export class RebuildLeader {
     this.mayEnginesCopy = this.record.isUnclean;
     // nobody knows which maps there were since data began to move
     this.wasMoving = this.isSuperseded = movingTargets(pool.map).length > 0;
+    this.wasRevertible = revertibleTargets(pool.map).length > 0;
     if (this.wasMoving) this.agenda.request(this.isStopped ? undefined : delayMs);
     this.working = this.work();
   }
@@ -118,10 +123,25 @@ export class RebuildLeader {
     const { current } = this;
     if (current && !current.isEnding) current.ended.abort();
     const isMoving = movingTargets(this.options.pool.map).length > 0;
-    if (this.wasMoving && isMoving) this.isSuperseded = true;
+    const isAbandoned = this.wasRevertible && !isMoving && !current?.isEnding;
+    if ((this.wasMoving && isMoving) || isAbandoned) this.isSuperseded = true;
+    if (isAbandoned) void this.requestCleaning();
     this.wasMoving = isMoving;
+    this.wasRevertible = revertibleTargets(this.options.pool.map).length > 0;
     if (!isMoving) this.agenda.clear();
+    this.cleanAtMs = 0;
     this.wake?.();
+  }
+
+  /** A later leader cannot tell from the map that a movement was abandoned. If this fails, `isSuperseded` remains. */
+  private async requestCleaning(): Promise<void> {
+    try {
+      await this.save({ isUnclean: true });
+      this.wake?.();
+    } catch (error) {
+      if (!isDaosError(error)) throw error;
+      log.warn(`${this.options.name}: cannot record that copies are to be deleted: ${error.message}`);
+    }
   }
 
   /** A hold ends the run that copies. Its partial copies are deleted, and it starts over after the hold. */
@@ -165,7 +185,9 @@ export class RebuildLeader {
     const { current, agenda } = this;
     const isMoving = current?.run.op === RebuildOp.REBUILD;
     const isCleaning = this.record.isUnclean && !isMoving;
-    if (isCleaning && cleaningOp(pool.map) === RebuildOp.RECLAIM) throw new DaosError('BUSY', `${name}: the rebuild is about to finish`);
+    const halts = isCleaning && force && this.cleanFailures > 0;
+    if (isCleaning && !halts && cleaningOp(pool.map) === RebuildOp.RECLAIM)
+      throw new DaosError('BUSY', `${name}: the rebuild is about to finish`);
     if (!isMoving && !isCleaning && agenda.dueMs === undefined) throw new DaosError('NONEXIST', `${name} is not being rebuilt`);
     if (isCleaning && agenda.dueMs !== undefined && this.failedVersion !== 0 && pool.map.version > this.failedVersion) {
       throw new DaosError('NO_PERM', `${name}: another rebuild is queued behind the one that is being stopped`);
@@ -173,7 +195,7 @@ export class RebuildLeader {
     await this.save({ stoppedVersion: pool.map.version });
     agenda.park();
     if (isMoving && current === this.current) current.ended.abort();
-    if (isCleaning && force && this.cleanFailures > 0) {
+    if (halts) {
       this.isHalted = true;
       this.current?.ended.abort();
     }
@@ -308,7 +330,11 @@ export class RebuildLeader {
 
   private async clean(current: Current): Promise<void> {
     const params = this.params(current);
-    await conductRun({ ...params, onReady: async () => void (this.mayEnginesCopy = false) });
+    const onReady = async (): Promise<undefined> => {
+      this.mayEnginesCopy = false;
+      current.isDeleting = true;
+    };
+    await conductRun({ ...params, onReady });
     await endRun(params);
     await this.save({ isUnclean: false });
     this.cleanFailures = 0;
@@ -339,16 +365,23 @@ export class RebuildLeader {
     } else if (!isOther) {
       this.cleanFailures++;
       this.cleanAtMs = clock.monotonicMs() + RETRY_MS;
+      // A destination is on a faulty device, so the movement would fail too, and it holds up the salvage of that device.
+      if (run.op === RebuildOp.FAIL_RECLAIM && current.isDeleting && error.der === 'NVME_IO') await this.report(current, error);
     }
   }
 
+  /** Tells of a failure, and takes the movement back unless another try may succeed. */
+  private async report(current: Current, error: DaosError): Promise<void> {
+    if (this.lastError?.der !== error.der) this.options.tell({ kind: 'failed', version: current.run.version, error: error.message });
+    this.lastError = error;
+    if (!Retry.canRetryRebuildRun(error)) await this.revert(current, error);
+  }
+
   private async retry(current: Current, error: DaosError, isEnded: boolean): Promise<void> {
-    const { pool, tell } = this.options;
+    const { pool } = this.options;
     let delayMs = RETRY_MS;
     if (!isEnded) {
-      if (this.lastError?.der !== error.der) tell({ kind: 'failed', version: current.run.version, error: error.message });
-      this.lastError = error;
-      if (!Retry.canRetryRebuildRun(error)) await this.revert(current, error);
+      await this.report(current, error);
       delayMs = this.retryMs;
       this.retryMs = Math.min(2 * delayMs, RETRY_MS_MAX);
     }
