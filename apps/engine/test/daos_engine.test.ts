@@ -5,7 +5,7 @@ import { join } from 'node:path';
 
 import { DrpcModule, drpcCall, TelemetryMethod } from '@daos/drpc';
 import { decodeMetricsReply, encodeMetrics } from '@daos/gurt';
-import { until } from '@daos/gurt/testing';
+import { itLong, until } from '@daos/gurt/testing';
 
 import { engineOptions } from '../src/options.js';
 import { EngineProcess } from './engine_process.js';
@@ -63,7 +63,7 @@ describe('daos_engine', () => {
     );
   });
 
-  it('pins all its threads, each target apart, and runs without a CPU that it cannot have', async () => {
+  itLong('pins all its threads, each target apart, and runs without a CPU that it cannot have', async () => {
     const cpusOf = (task: string) => /Cpus_allowed_list:\s*(\S+)/.exec(readFileSync(`/proc/${task}/status`, 'utf8'))![1]!;
     const own = cpusOf('self').split(/\D/);
     const [first, last, logFile] = [own[0]!, own.at(-1)!, join(dir, 'pinned.log')];
@@ -102,7 +102,7 @@ describe('daos_engine', () => {
     expect(log).toMatch(/waiting for its rank\n(.*\n)*.*engine ready: rank 6, 2 targets/);
   });
 
-  it('says in one line what is wrong with its faults', async () => {
+  itLong('says in one line what is wrong with its faults', async () => {
     const faults = join(dir, 'faults.yaml');
     writeFileSync(faults, 'seed: 1\nfault_config:\n  - id: 5\n    interval: often\n');
     const engine = start({ D_FI_CONFIG: faults });
@@ -125,7 +125,7 @@ describe('daos_engine', () => {
     expect((await second.exited).code).toBe(0);
   });
 
-  it('starts the helper threads that it is told to', async () => {
+  itLong('starts the helper threads that it is told to', async () => {
     const announced = server.nextReady();
     const engine = start({}, ARGS.with(ARGS.indexOf('-x') + 1, '2'));
     await server.bringUp(await announced, 6);
@@ -134,7 +134,7 @@ describe('daos_engine', () => {
     expect(engine.output).toContain('with 2 targets, 2 helper XS');
   });
 
-  it('names the sources in the stack traces of its log', async () => {
+  itLong('names the sources in the stack traces of its log', async () => {
     const engine = start({ NODE_OPTIONS: '--enable-source-maps' }, ARGS.with(ARGS.indexOf('-s') + 1, '/dev/null/scm'));
     expect((await engine.exited).code).toBe(1);
     expect(engine.errors).toMatch(/^CRIT .*ENOTDIR.* \(\S+\/packages\/engine\/src\/start_engine\.ts:\d+:\d+\)/);

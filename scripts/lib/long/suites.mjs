@@ -29,7 +29,6 @@ export const RULES = {
       'vos/umem/crash',
       'rdb/sim/raft',
       'tests/failures/durability',
-      'tests/failures/rebuild',
       'tests/files/interfaces',
     ],
     artifacts: ['sdk'],

@@ -7,7 +7,7 @@ import { setTimeout as sleep } from 'node:timers/promises';
 
 import { daosInit, type Pool } from '@daos/client';
 import { isDaosError } from '@daos/common';
-import { until } from '@daos/gurt/testing';
+import { itLong, until } from '@daos/gurt/testing';
 import { LocalSystem } from '@daos/local-app';
 
 import { TempSystem, WORKSPACE, runCommand } from '../../src/index.js';
@@ -87,7 +87,7 @@ describe('a system started here', () => {
     await pool.close();
   });
 
-  it('goes on with a new agent when the agent dies', async () => {
+  itLong('goes on with a new agent when the agent dies', async () => {
     let died: string | undefined;
     void temp.system.unexpectedExit().then((reason) => (died = reason));
     const pid = temp.system.agentPid ?? 0;
@@ -136,7 +136,7 @@ describe('npm start in the foreground', () => {
     }
   });
 
-  it('ends at Ctrl-C also while it waits for engines that do not come', async () => {
+  itLong('ends at Ctrl-C also while it waits for engines that do not come', async () => {
     const work = await mkdtemp(join(tmpdir(), 'daos-start-'));
     const engine = join(work, 'engine.mjs');
     await writeFile(engine, "process.stdin.once('end', () => process.exit()).resume();");

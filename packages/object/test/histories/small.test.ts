@@ -1,3 +1,5 @@
+import { byTier } from '@daos/gurt/testing';
+
 import { Explorer, subsetsOf, type Event } from './explorer.js';
 import { Op, historiesOf } from './operations.js';
 import { AFTER_SNAPSHOTS, AT_EVERY_POINT, CLASSES, REPLACE, casesOf, explore } from './schedules.js';
@@ -5,7 +7,7 @@ import { AFTER_SNAPSHOTS, AT_EVERY_POINT, CLASSES, REPLACE, casesOf, explore } f
 const OPERATIONS = [Op.put, Op.across, Op.stripe, Op.tail, Op.punchSingle, Op.punchDkey];
 
 // The suite `order` runs all operations, longer sequences and more schedules.
-describe.each(CLASSES)('small histories of %s', (className) => {
+describe.each(byTier({ quick: ['EC_2P1G1'], long: CLASSES }))('small histories of %s', (className) => {
   it('read like the model after every sequence of two operations', async () => {
     const explorer = new Explorer(className);
     await explore(explorer, { operations: OPERATIONS, length: 2, schedules: [AT_EVERY_POINT], losesOne: true });

@@ -1,5 +1,6 @@
 import { IodType, isDaosError, type Epoch } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
+import { byTier } from '@daos/gurt/testing';
 
 import { dcObjFetch, dcObjPunchAkeys, dcObjUpdate, type DcObject } from '../../src/dc/index.js';
 import { PARITY_INDEX } from '../../src/ec/stripes.js';
@@ -12,7 +13,7 @@ const CHUNK = 8;
 const CELL = 3 * CHUNK;
 const STRIPES = 3;
 const [ARRAY, SINGLE, SPLIT, DKEY] = ['array', 'single', 'split', 'd'].map((name) => Buffer.from(name)) as [Buffer, Buffer, Buffer, Buffer];
-const CLASSES = ['RP_2G1', 'RP_3G1', 'EC_2P1G1', 'EC_2P2G1', 'EC_4P2G1'];
+const CLASSES = byTier({ quick: ['RP_2G1', 'EC_2P1G1'], long: ['RP_2G1', 'RP_3G1', 'EC_2P1G1', 'EC_2P2G1', 'EC_4P2G1'] });
 const SOUND = { finding: undefined, isPartial: false };
 
 const arrayIod = (idx: number, nr: number, size = 1) => ({

@@ -1,5 +1,6 @@
 import { ChecksumType, IodType, recxChecksums } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
+import { byTier, itLong } from '@daos/gurt/testing';
 
 import { dcObjUpdate, type DcObject } from '../../src/dc/index.js';
 import { GroupState } from '../../src/rpc/verify.js';
@@ -8,7 +9,7 @@ import { LocalGroup, type StoredValue } from './local_group.js';
 
 const CELL = 8;
 const [ARRAY, DKEY] = [Buffer.from('array'), Buffer.from('d')];
-const CLASSES = ['RP_3G1', 'EC_2P1G1', 'EC_2P2G1'];
+const CLASSES = byTier({ quick: ['RP_3G1', 'EC_2P1G1'], long: ['RP_3G1', 'EC_2P1G1', 'EC_2P2G1'] });
 const random = seededRandom(1);
 
 let system: EcSystem;
@@ -71,7 +72,7 @@ describe.each(CLASSES)('the verifier, with class %s,', (name) => {
     expect(group.summaries).toBeGreaterThan(5 * obj.objectClass.groupSize);
   });
 
-  it('reads each stored byte once, however many snapshots show it', async () => {
+  itLong('reads each stored byte once, however many snapshots show it', async () => {
     const obj = system.open(name, CELL);
     const group = new LocalGroup(system, obj);
     for (let i = 0; i < 100; i++) {
@@ -84,7 +85,7 @@ describe.each(CLASSES)('the verifier, with class %s,', (name) => {
   });
 });
 
-it('the verifier goes through a large group in pages, and finds a difference on each', async () => {
+itLong('the verifier goes through a large group in pages, and finds a difference on each', async () => {
   const obj = system.open('RP_2G1', CELL);
   const group = new LocalGroup(system, obj);
   await Promise.all(Array.from({ length: 600 }, (_, i) => write(obj, 0, 2, Buffer.from(`key ${i}`))));
