@@ -26,6 +26,7 @@ class Fixture {
   status = 0;
   cleaningStatus = 0;
   refusal: DerName | undefined;
+  beforeMapChange: (() => void) | undefined;
   leader = this.leaderOf(1n);
 
   /** Another replica of the pool's service leads. */
@@ -103,6 +104,7 @@ function poolOf(fixture: Fixture): RebuildPool {
     load: async () => fixture.record,
     store: async (record) => void (fixture.record = record),
     changeMap: async ({ op, version, targets }, record) => {
+      fixture.beforeMapChange?.();
       if (version !== fixture.map.version) throw new DaosError('STALE');
       fixture.record = record;
       fixture.setMap(poolMapUpdate(fixture.map, op, targets, { excludeRank: true }).map);
@@ -190,15 +192,17 @@ describe('the leader of rebuild', () => {
     expect(pool.calls).toEqual(['prepare REBUILD 2', 'prepare RECLAIM 3', 'start RECLAIM 3']);
   });
 
-  it('deletes what clients wrote to the destinations of a reintegration that an exclusion takes back', async () => {
+  it.each(['waits', 'is being reverted'])('cleans up after a reintegration that an exclusion takes back while it %s', async (moment) => {
+    const exclude = () => pool.setMap(poolMapExclude(pool.map, [3]).map);
     pool.change(MapOp.EXCLUDE, [3], 0);
     await pool.pass(1000);
-    pool.change(MapOp.REINT, [3], 'parked');
-    pool.calls.length = 0;
-    pool.setMap(poolMapExclude(pool.map, [3]).map);
+    pool.refusal = 'NVME_IO';
+    pool.beforeMapChange = exclude;
+    pool.change(MapOp.REINT, [3], moment === 'waits' ? 'parked' : 0);
+    if (moment === 'waits') exclude();
     await pool.pass(1000);
     expect(pool.stateOf(3)).toBe(DOWNOUT);
-    expect(pool.calls).toEqual([`prepare RECLAIM ${pool.map.version}`, `start RECLAIM ${pool.map.version}`]);
+    expect(pool.calls.at(-1)).toBe(`start RECLAIM ${pool.map.version}`);
   });
 
   it('takes a drain back whose destination on a faulty device cannot be emptied, and cleans the next map at once', async () => {
@@ -311,6 +315,16 @@ describe('the leader of rebuild', () => {
       await pool.pass(20_000);
       expect(pool.stateOf(3)).toBe(UPIN);
       expect(pool.record.isUnclean).toBe(false);
+    });
+
+    it('stays stopped if a destination on a faulty device cannot be emptied', async () => {
+      pool.isDone = false;
+      pool.change(MapOp.DRAIN, [3], 0);
+      await pool.pass(1000);
+      pool.cleaningStatus = new DaosError('NVME_IO').status;
+      await stop();
+      await pool.pass(10_000);
+      expect([pool.stateOf(3), pool.leader.state.errorStatus]).toEqual([DRAIN, -2027]);
     });
 
     it('gives up superfluous copies that cannot be deleted, by force only', async () => {

@@ -123,7 +123,7 @@ export class RebuildLeader {
     const { current } = this;
     if (current && !current.isEnding) current.ended.abort();
     const isMoving = movingTargets(this.options.pool.map).length > 0;
-    const isAbandoned = this.wasRevertible && !isMoving && !current?.isEnding;
+    const isAbandoned = this.wasRevertible && !isMoving && !(current?.isEnding && this.record.isUnclean);
     if ((this.wasMoving && isMoving) || isAbandoned) this.isSuperseded = true;
     if (isAbandoned) void this.requestCleaning();
     this.wasMoving = isMoving;
@@ -178,7 +178,7 @@ export class RebuildLeader {
   /**
    * The administrator wants it to stop: it waits for `startByHand`, or for another change of the pool's members. DER_NONEXIST when there
    * is nothing to stop, DER_BUSY when all data are moved and only superfluous copies are deleted, DER_NO_PERM while something new waits
-   * that cannot have been meant. `force`: ends the deletion of half copies, too, when that does not succeed.
+   * that cannot have been meant. `force`: also ends a deletion, of half or superfluous copies, that does not succeed.
    */
   async stopByHand({ force = false }: { readonly force?: boolean } = {}): Promise<void> {
     const { name, pool } = this.options;
@@ -366,7 +366,8 @@ export class RebuildLeader {
       this.cleanFailures++;
       this.cleanAtMs = clock.monotonicMs() + RETRY_MS;
       // A destination is on a faulty device, so the movement would fail too, and it holds up the salvage of that device.
-      if (run.op === RebuildOp.FAIL_RECLAIM && current.isDeleting && error.der === 'NVME_IO') await this.report(current, error);
+      const isBlocked = run.op === RebuildOp.FAIL_RECLAIM && current.isDeleting && error.der === 'NVME_IO';
+      if (isBlocked && !this.isStopped) await this.report(current, error);
     }
   }
 
