@@ -1,6 +1,7 @@
 import { ComponentStatus, DaosError, MapOp, poolMapBuild, poolMapExclude, poolMapUpdate, type DerName } from '@daos/common';
 import { ManualClock } from '@daos/gurt/testing';
 
+import { endsMovement } from '../src/ds/leader/map_facts.js';
 import { RebuildLeader } from '../src/ds/leader/rebuild_leader.js';
 import { rebuildRecordDecode, rebuildRecordEncode } from '../src/ds/leader/record.js';
 import { RunSlots } from '../src/ds/leader/run_slots.js';
@@ -27,6 +28,7 @@ class Fixture {
   cleaningStatus = 0;
   refusal: DerName | undefined;
   beforeMapChange: (() => void) | undefined;
+  beforeStore: (() => void) | undefined;
   leader = this.leaderOf(1n);
 
   /** Another replica of the pool's service leads. */
@@ -55,8 +57,10 @@ class Fixture {
   }
 
   setMap(map: typeof this.map): void {
+    const before = this.map;
+    if (endsMovement(before, map)) this.record = { ...this.record, isUnclean: true };
     this.map = map;
-    this.leader.mapChanged();
+    this.leader.mapChanged(before);
   }
 
   private leaderOf(term: bigint): RebuildLeader {
@@ -102,11 +106,14 @@ function poolOf(fixture: Fixture): RebuildPool {
       return fixture.map;
     },
     load: async () => fixture.record,
-    store: async (record) => void (fixture.record = record),
+    store: async (record) => {
+      fixture.beforeStore?.();
+      fixture.record = record();
+    },
     changeMap: async ({ op, version, targets }, record) => {
       fixture.beforeMapChange?.();
       if (version !== fixture.map.version) throw new DaosError('STALE');
-      fixture.record = record;
+      fixture.record = record();
       fixture.setMap(poolMapUpdate(fixture.map, op, targets, { excludeRank: true }).map);
     },
   };
@@ -202,6 +209,25 @@ describe('the leader of rebuild', () => {
     if (moment === 'waits') exclude();
     await pool.pass(1000);
     expect(pool.stateOf(3)).toBe(DOWNOUT);
+    expect(pool.calls.at(-1)).toBe(`start RECLAIM ${pool.map.version}`);
+  });
+
+  it.each(['the end of a cleaning', 'a start by hand'])('still cleans up after an exclusion that commits just before %s', async (what) => {
+    pool.change(MapOp.EXCLUDE, [3], 0);
+    await pool.pass(1000);
+    pool.isDone = pool.isClean = false;
+    pool.change(MapOp.REINT, [3], what === 'a start by hand' ? 5000 : 0);
+    await pool.pass(1000);
+    await pool.leader.stopByHand();
+    await pool.pass(1000);
+    pool.beforeStore = () => {
+      pool.beforeStore = undefined;
+      pool.setMap(poolMapExclude(pool.map, [3]).map);
+    };
+    pool.isClean = true;
+    if (what === 'a start by hand') await pool.leader.startByHand(0);
+    await pool.pass(10_000);
+    expect([pool.stateOf(3), pool.record.isUnclean]).toEqual([DOWNOUT, false]);
     expect(pool.calls.at(-1)).toBe(`start RECLAIM ${pool.map.version}`);
   });
 

@@ -28,9 +28,11 @@ export async function poolEndMovement(
       if (map.version !== version)
         throw new DaosError('STALE', `pool ${service.uuid} is at map version ${map.version}, but data was moved for version ${version}`);
       const changed = poolMapUpdate(map, op, targets, { excludeRank: true }).map;
-      note(tx);
       if (op === MapOp.FINISH_REBUILD) service.rebuildFinished(tx, changed);
-      return { result: undefined, committed: service.replaceMap(tx, changed, op, undefined) };
+      const committed = service.replaceMap(tx, changed, op, undefined);
+      // last, so that it supersedes what an extension records for any change of the map
+      note(tx);
+      return { result: undefined, committed };
     },
     () => undefined,
   );

@@ -83,6 +83,8 @@ export interface PoolServiceExtension {
   containersAtRisk?(tx: RdbTx, map: PoolMap, redundancyMin?: number): Uuid[];
   /** `tx` stores the map `next`, which says that all data has moved. */
   rebuildFinished?(tx: RdbTx, next: PoolMap): void;
+  /** `tx` stores the map `next` in place of `before`. */
+  mapReplaced?(tx: RdbTx, before: PoolMap, next: PoolMap): void;
   /** Containers that have lost data, which may come back. */
   uncleanContainers?(tx: RdbTx): Uuid[];
   containerStates?(tx: RdbTx): ContainerState[];
@@ -386,6 +388,7 @@ export class PoolService implements RsvcLeader {
     tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
     noteRevertedFailures(tx, before, map);
     noteFailures(tx, before, map, () => this.containerStates(tx).some(({ unclean }) => unclean));
+    for (const extension of this.extensions) extension.mapReplaced?.(tx, before, map);
     return () => {
       this.currentMap = map;
       this.inTerm?.mapChanged();

@@ -19,7 +19,7 @@ import { POOL_REBUILD_NONE } from '@daos/pool/rpc';
 import { reconcilePool } from '../reconcile/restored_pool.js';
 import { auditTargets, discardTargets, supportedEngines } from './engine_calls.js';
 import { showRebuildMetrics } from './metrics.js';
-import { rebuildPoolOf } from './pool_metadata.js';
+import { noteEndedMovement, rebuildPoolOf } from './pool_metadata.js';
 import { RebuildLeader } from './rebuild_leader.js';
 import { RunSlots } from './run_slots.js';
 import type { RebuildEvent } from './types.js';
@@ -38,6 +38,7 @@ export function startRebuildLeader(xs: Xstream): void {
 class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
   readonly movesData = true;
   readonly rebuild = this;
+  readonly mapReplaced = noteEndedMovement;
   private leader: RebuildLeader | undefined;
   private starting: Promise<void> | undefined;
   private hideMetrics: (() => void) | undefined;
@@ -92,8 +93,8 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
     await starting;
   }
 
-  mapChanged({ rebuild }: PoolMapChanged): void {
-    this.leader?.mapChanged();
+  mapChanged({ before, rebuild }: PoolMapChanged): void {
+    this.leader?.mapChanged(before);
     if (rebuild) this.leader?.request(rebuild.delayMs);
   }
 

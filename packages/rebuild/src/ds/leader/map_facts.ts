@@ -14,6 +14,11 @@ export function revertibleTargets(map: PoolMap): number[] {
   return map.targetsByStatus(UP | DRAIN).map(({ id }) => id);
 }
 
+/** True if `next` leaves no movement whose run would delete what clients wrote to the destinations of `before`. */
+export function endsMovement(before: PoolMap, next: PoolMap): boolean {
+  return revertibleTargets(before).length > 0 && movingTargets(next).length === 0;
+}
+
 /** Whether data can be copied from anywhere, and to anywhere. The pool's service refuses changes after which they cannot. */
 export function canMove(map: PoolMap): boolean {
   return map.targetsInService().length > 0 && map.targetsByStatus(UPIN | UP).length > 0;

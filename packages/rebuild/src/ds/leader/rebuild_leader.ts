@@ -1,10 +1,10 @@
-import { DaosError, MapOp, Retry, isDaosError, pause, type Epoch, type RetryClock } from '@daos/common';
+import { DaosError, MapOp, Retry, isDaosError, pause, type Epoch, type PoolMap, type RetryClock } from '@daos/common';
 import { assert, getLogger } from '@daos/gurt';
 
 import { RebuildOp } from '../../rpc.js';
 import { Agenda } from './agenda.js';
 import { conductRun, endRun } from './conduct_run.js';
-import { cleaningOp, canMove, movingTargets, revertibleTargets, takingPart } from './map_facts.js';
+import { cleaningOp, canMove, endsMovement, movingTargets, revertibleTargets, takingPart } from './map_facts.js';
 import type { RunSlots } from './run_slots.js';
 import {
   REBUILD_RECORD_NEW,
@@ -79,10 +79,6 @@ export class RebuildLeader {
   private isHalted = false;
   /** Of the last rebuild that did not succeed; a later map brings something new. */
   private failedVersion = 0;
-  /** The map that was seen last has data to be moved. */
-  private wasMoving = false;
-  /** It also has a change that can be taken back. */
-  private wasRevertible = false;
   /**
    * The map has changed before all was moved. Clients have written to places that it has given up since; should it choose them again, what they
    * have is old, and what was deleted meanwhile would rise again.
@@ -104,9 +100,8 @@ export class RebuildLeader {
     this.record = await pool.load();
     this.mayEnginesCopy = this.record.isUnclean;
     // nobody knows which maps there were since data began to move
-    this.wasMoving = this.isSuperseded = movingTargets(pool.map).length > 0;
-    this.wasRevertible = revertibleTargets(pool.map).length > 0;
-    if (this.wasMoving) this.agenda.request(this.isStopped ? undefined : delayMs);
+    this.isSuperseded = movingTargets(pool.map).length > 0;
+    if (this.isSuperseded) this.agenda.request(this.isStopped ? undefined : delayMs);
     this.working = this.work();
   }
 
@@ -119,29 +114,16 @@ export class RebuildLeader {
   }
 
   /** The pool has another map. */
-  mapChanged(): void {
+  mapChanged(before: PoolMap): void {
     const { current } = this;
+    const { map } = this.options.pool;
     if (current && !current.isEnding) current.ended.abort();
-    const isMoving = movingTargets(this.options.pool.map).length > 0;
-    const isAbandoned = this.wasRevertible && !isMoving && !(current?.isEnding && this.record.isUnclean);
-    if ((this.wasMoving && isMoving) || isAbandoned) this.isSuperseded = true;
-    if (isAbandoned) void this.requestCleaning();
-    this.wasMoving = isMoving;
-    this.wasRevertible = revertibleTargets(this.options.pool.map).length > 0;
+    const isMoving = movingTargets(map).length > 0;
+    if (isMoving && movingTargets(before).length > 0) this.isSuperseded = true;
+    if (endsMovement(before, map)) this.record = { ...this.record, isUnclean: true };
     if (!isMoving) this.agenda.clear();
     this.cleanAtMs = 0;
     this.wake?.();
-  }
-
-  /** A later leader cannot tell from the map that a movement was abandoned. If this fails, `isSuperseded` remains. */
-  private async requestCleaning(): Promise<void> {
-    try {
-      await this.save({ isUnclean: true });
-      this.wake?.();
-    } catch (error) {
-      if (!isDaosError(error)) throw error;
-      log.warn(`${this.options.name}: cannot record that copies are to be deleted: ${error.message}`);
-    }
   }
 
   /** A hold ends the run that copies. Its partial copies are deleted, and it starts over after the hold. */
@@ -336,7 +318,9 @@ export class RebuildLeader {
     };
     await conductRun({ ...params, onReady });
     await endRun(params);
-    await this.save({ isUnclean: false });
+    const { pool } = this.options;
+    // A map that comes before the commit may have given up further places.
+    await this.save(() => ({ isUnclean: pool.map.version !== current.run.version }));
     this.cleanFailures = 0;
   }
 
@@ -412,12 +396,12 @@ export class RebuildLeader {
   }
 
   private save(
-    changes: Partial<RebuildRecord>,
-    store: (record: RebuildRecord) => Promise<void> = (record) => this.options.pool.store(record),
+    changes: Partial<RebuildRecord> | (() => Partial<RebuildRecord>),
+    store: RebuildPool['store'] = (record) => this.options.pool.store(record),
   ): Promise<void> {
     const saved = this.stored.then(async () => {
-      const record = { ...this.record, ...changes };
-      await store(record);
+      let { record } = this;
+      await store(() => (record = { ...this.record, ...(typeof changes === 'function' ? changes() : changes) }));
       this.record = record;
     });
     this.stored = saved.catch(() => undefined);

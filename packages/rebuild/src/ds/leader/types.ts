@@ -65,13 +65,17 @@ export interface RebuildMapChange {
   readonly targets: readonly number[];
 }
 
-/** The metadata of the pool whose service leads. Each call fails with DER_NOTLEADER when another one does. */
+/**
+ * The metadata of the pool whose service leads. Each call fails with DER_NOTLEADER when another one does. `record` is called in the
+ * transaction, so no other change of the map comes between it and the commit. A map for which `endsMovement` holds is stored together
+ * with `isUnclean`, whoever changes it.
+ */
 export interface RebuildPool {
   readonly map: PoolMap;
   load(): Promise<RebuildRecord>;
-  store(record: RebuildRecord): Promise<void>;
+  store(record: () => RebuildRecord): Promise<void>;
   /** Changes the map and stores the record, both or none. DER_STALE when the map has another version by now. */
-  changeMap(change: RebuildMapChange, record: RebuildRecord): Promise<void>;
+  changeMap(change: RebuildMapChange, record: () => RebuildRecord): Promise<void>;
 }
 
 /** What a pool's users are told of its rebuild. */
