@@ -68,7 +68,7 @@ export interface RebuildMapChange {
 /**
  * The metadata of the pool whose service leads. Each call fails with DER_NOTLEADER when another one does. `record` is called in the
  * transaction, so no other change of the map comes between it and the commit. A map for which `endsMovement` holds is stored together
- * with `isUnclean`, whoever changes it.
+ * with `isUnclean`, whichever operation of the service makes it.
  */
 export interface RebuildPool {
   readonly map: PoolMap;
