@@ -231,6 +231,17 @@ describe('the leader of rebuild', () => {
     expect(pool.calls.at(-1)).toBe(`start RECLAIM ${pool.map.version}`);
   });
 
+  it('cleans up between two maps although it could not record that at first', async () => {
+    pool.change(MapOp.EXCLUDE, [3]);
+    pool.change(MapOp.EXCLUDE, [2]);
+    pool.beforeStore = () => {
+      pool.beforeStore = undefined;
+      throw new DaosError('NOSPACE');
+    };
+    await pool.pass(20_000);
+    expect(pool.calls.slice(0, 3)).toEqual(['prepare FAIL_RECLAIM 3', 'start FAIL_RECLAIM 3', 'prepare REBUILD 3']);
+  });
+
   it('takes a drain back whose destination on a faulty device cannot be emptied, and cleans the next map at once', async () => {
     pool.cleaningStatus = new DaosError('NVME_IO').status;
     pool.change(MapOp.DRAIN, [3], 0);

@@ -282,8 +282,8 @@ export class RebuildLeader {
     // no data would be copied, and the map would say that all are where they belong
     if (!canMove(pool.map)) return this.agenda.park();
     if (this.isSuperseded) {
-      this.isSuperseded = false;
       await this.save({ isUnclean: true });
+      this.isSuperseded = false;
       return this.agenda.request(0);
     }
     assert(!this.record.isUnclean, 'the partial copies of an earlier run are deleted before copying starts');
