@@ -16,4 +16,6 @@ process.on('exit', () => {
   if (existsSync(failures)) process.stderr.write(`\n${readFileSync(failures, 'utf8')}`);
   rmSync(directory, { recursive: true });
 });
+// Tests wait for timers and child processes, so two projects at a time leave CPU time unused.
+process.env['NX_PARALLEL'] ??= '3';
 await nx(['run-many', '--targets=test', ...process.argv.slice(2)]);

@@ -1,3 +1,5 @@
+import { itLong } from '@daos/gurt/testing';
+
 import { daosInit, type Daos } from '../src/index.js';
 import { StandaloneSystem } from './harness/standalone_system.js';
 
@@ -112,7 +114,7 @@ describe('a pool that reconnects', () => {
   });
 });
 
-it('reports an unclean container that it cannot reopen as an open handle would', async () => {
+itLong('reports an unclean container that it cannot reopen as an open handle would', async () => {
   const system = await StandaloneSystem.start();
   try {
     await using daos = await daosInit({ agentDir: system.agentDir });

@@ -1,6 +1,6 @@
 import { ComponentStatus, ComponentType, MapOp, PoolMap, poolMapExclude, poolMapExtend, poolMapUpdate, type ObjectId } from '@daos/common';
 import { successionBegin } from '@daos/common/internal';
-import { seedsOf } from '@daos/gurt/testing';
+import { itLong, seedsOf } from '@daos/gurt/testing';
 import fc from 'fast-check';
 
 import { LayoutMode, poolPlacement, type PlaceOptions, type ShardPlace } from '../src/index.js';
@@ -37,7 +37,7 @@ describe.each(seedsOf('succession', 1))('a successor (seed %i)', (seed) => {
   const forAll = (check: (one: typeof cases extends fc.Arbitrary<infer T> ? T : never) => void): void =>
     fc.assert(fc.property(cases, check), { seed, numRuns: 60 });
 
-  it('changes no read, and receives exactly the shards that it has afterwards', () => {
+  itLong('changes no read, and receives exactly the shards that it has afterwards', () => {
     forAll(({ map, rank, options, oids }) => {
       const begun = successionBegin(map, rank, SUCCESSOR);
       const during = PoolMap.decode(begun.encode(), begun.version);

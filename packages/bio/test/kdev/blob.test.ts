@@ -24,7 +24,7 @@ import { fileURLToPath } from 'node:url';
 import { jest } from '@jest/globals';
 
 import { seededRandom } from '@daos/gurt';
-import { HAS_LOOP_DEVICES, LoopDevice, byTier, seedsOf } from '@daos/gurt/testing';
+import { HAS_LOOP_DEVICES, LoopDevice, byTier, itLong, seedsOf } from '@daos/gurt/testing';
 import { fileTryLock } from '@daos/native/internal';
 
 import { BioFile } from '../../src/index.js';
@@ -140,7 +140,7 @@ const SEEDS = seedsOf('kdev/blob', 1);
       expect([outcomes.filter(Boolean), await freeBytes()]).toEqual([['NOSPACE'], 0]);
     });
 
-    it('keeps what was flushed, and leaks no space, when its user is killed', async () => {
+    itLong('keeps what was flushed, and leaks no space, when its user is killed', async () => {
       await format();
       for (let round = 0; round < 6; round++) {
         const writer = spawn(process.execPath, [fileURLToPath(new URL('blob_writer.js', import.meta.url)), blob('')]);

@@ -1,4 +1,4 @@
-import { byTier } from '@daos/gurt/testing';
+import { byTier, itLong } from '@daos/gurt/testing';
 
 import { Explorer, subsetsOf, type Event } from './explorer.js';
 import { Op, historiesOf } from './operations.js';
@@ -53,7 +53,7 @@ describe.each(byTier({ quick: ['EC_2P1G1'], long: CLASSES }))('small histories o
     expect(explorer.failures).toEqual([]);
   });
 
-  it('keep a punch through a rebuild, after a data shard has aggregated it into the end of its own dkey', async () => {
+  itLong('keep a punch through a rebuild, after a data shard has aggregated it into the end of its own dkey', async () => {
     const explorer = new Explorer(className);
     const histories = [
       [[Op.put, Op.tail], [Op.punchArray], [Op.put], [Op.put]],
@@ -88,7 +88,7 @@ describe.each(byTier({ quick: ['EC_2P1G1'], long: CLASSES }))('small histories o
     expect(explorer.failures).toEqual([]);
   });
 
-  it('copy nothing to a returning shard that has missed nothing', async () => {
+  itLong('copy nothing to a returning shard that has missed nothing', async () => {
     const explorer = new Explorer(className);
     const histories = [...historiesOf([Op.putLarge, Op.across, Op.stripe, Op.tail, Op.punchPart], 2)].filter(({ length }) => length === 2);
     const cases = casesOf(histories, [[0], [1], [explorer.width - 1]]);

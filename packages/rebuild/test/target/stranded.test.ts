@@ -1,6 +1,6 @@
 import { ComponentType, ObjectType, objectClassByName, objectIdEncode, poolMapBuild, type PoolTarget } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
-import { seedsOf } from '@daos/gurt/testing';
+import { itLong, seedsOf } from '@daos/gurt/testing';
 import { poolPlacement } from '@daos/placement';
 
 import { FailureHistory } from '../../src/ds/target/failure_history.js';
@@ -53,7 +53,7 @@ describe('a returning target', () => {
     expect(moves(before, absence).announced).toEqual([]);
   });
 
-  it('hands over all that it has served, whatever has happened to the pool, also if its failure was not recorded', () => {
+  itLong('hands over all that it has served, whatever has happened to the pool, also if its failure was not recorded', () => {
     for (const seed of seedsOf('target/stranded', 200)) {
       const random = seededRandom(seed);
       const steps = () =>

@@ -69,7 +69,7 @@ function expectModel() {
 }
 
 describe('an index with mostly free pages', () => {
-  it('shrinks while it is open, and keeps what is in the log and what follows across a power loss', async () => {
+  itLong('shrinks while it is open, and keeps what is in the log and what follows across a power loss', async () => {
     const before = await reopenSparse();
     await untilCopying();
     put(0, 'only in the log');
