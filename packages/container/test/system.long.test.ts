@@ -18,6 +18,7 @@ import {
 import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
 import { until } from '@daos/gurt/testing';
 import {
+  POOL_SYSTEM,
   dsPoolQueryTargets,
   dsPoolSvcCreate,
   dsPoolSvcDestroy,
@@ -222,14 +223,20 @@ describe('pools and containers on two engines', () => {
   it('destroys a container without a rank that is away, which removes its shards when it is back', async () => {
     const pool = await system.connect();
     const uuid = await dcContCreate(pool, { label: 'orphaned' });
+    // An open makes no shards on a rank that counts as dead, as it may after the previous test.
+    const leader = system.engine(0).xs.tls(POOL_SYSTEM);
+    await until(() => leader.isAlive(1), 50);
     await dcContClose(await dcContOpen(pool, 'orphaned'));
-    await system.leave(1);
-    await dcContDestroy(pool, 'orphaned');
-    await system.restart(1);
     const left = async (rank: number): Promise<number> => {
       const shards = await system.engine(rank).xs.onTargets<Uuid, Uuid[]>('probe.containers', system.pool);
       return shards.filter((containers) => containers.includes(uuid)).length;
     };
+    await until(async () => (await left(1)) === 2, 50);
+    await system.leave(1);
+    await dcContDestroy(pool, 'orphaned');
+    // A leader would remove the shards as soon as it hears that the rank is alive.
+    await leader.services.stop(system.pool);
+    await system.restart(1);
     expect([await left(0), await left(1)]).toEqual([0, 2]);
     await system.restart(0);
     await until(async () => (await left(1)) === 0, 50);
