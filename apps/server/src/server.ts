@@ -154,7 +154,7 @@ export class DaosServer {
       sys: versionedSystemName(config.systemName),
       log,
       transport: this.transport,
-      idleUuids: () => new Set(this.harness.instances.flatMap(({ state, uuid }) => (state === 'Ready' ? [] : (uuid ?? [])))),
+      isIdle: ({ uuid, incarnation }) => this.harness.instances.some((one) => one.uuid === uuid && !one.runsAs(incarnation)),
       engineUuids: () => this.harness.instances.flatMap(({ rank, uuid }) => (rank === undefined ? [] : (uuid ?? []))),
       hasPools: () => this.harness.instances.some(({ storage }) => storage.formatNeed() === 'none' && storage.hasPools()),
       groupSender: async (update) => (await this.harness.readyClient()).groupUpdate(update),

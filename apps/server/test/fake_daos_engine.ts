@@ -84,6 +84,7 @@ function mgmt(method: number, body: Uint8Array): Uint8Array {
       return reply(GroupUpdateResp, {});
     case MgmtMethod.SET_UP:
       trace('SET_UP');
+      while (told('slow_setup')) Atomics.wait(new Int32Array(new SharedArrayBuffer(4)), 0, 0, 20);
       setUp = true;
       return reply(DaosResp, {});
     case MgmtMethod.PING_RANK:

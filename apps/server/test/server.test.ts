@@ -51,6 +51,23 @@ describe('format and start', () => {
     expect(steps.slice(0, 3)).toEqual(['SET_RANK 0', 'GROUP_UPDATE 0', 'SET_UP']);
   });
 
+  it('keeps an engine joined whose server becomes the leader while it is being set up', async () => {
+    const system = await running();
+    const count = (text: string) => system.logText().split(text).length - 1;
+    await system.stop();
+    system.tell('slow_setup');
+    const server = await system.start();
+    try {
+      await system.waitFor(() => count('daos_engine:0 SET_UP') === 2);
+      server['ms']['requireReplicaNode']().resign();
+      await system.waitFor(() => count('MS leader running') === 3);
+    } finally {
+      system.tell('slow_setup', false);
+    }
+    await system.waitFor(() => count('engine 0 is ready') === 2);
+    expect((await systemQuery(system.client)).members).toMatchObject([{ state: 'joined' }]);
+  });
+
   it('does not format a folder that holds something else', async () => {
     const system = await newSystem();
     mkdirSync(system.mount(), { recursive: true });

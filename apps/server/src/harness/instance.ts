@@ -89,6 +89,8 @@ export class EngineInstance {
   private replaces = false;
   private running: Promise<void> | undefined;
   private superblockWrite: Promise<void> | undefined;
+  /** As the running process has reported it. */
+  private liveIncarnation: string | undefined;
   private startAgain = false;
   private checkMode = false;
   /** The last process has crashed. */
@@ -138,6 +140,11 @@ export class EngineInstance {
   /** The engine runs, or last ran, for the checker. */
   get isCheckMode(): boolean {
     return this.checkMode;
+  }
+
+  /** Whether the engine is ready, or the process that has joined with this incarnation is still being set up. */
+  runsAs(incarnation: string): boolean {
+    return this.currentState === 'Ready' || this.liveIncarnation === incarnation;
   }
 
   /** Whether its directory now holds formatted storage other than that of its last start. */
@@ -277,6 +284,7 @@ export class EngineInstance {
     };
     this.lastError = commanded ? '' : reason;
     this.process = undefined;
+    this.liveIncarnation = undefined;
     this.client = undefined;
     this.notified = new Deferred();
     this.formatted = new Deferred();
@@ -406,6 +414,7 @@ export class EngineInstance {
       );
       assert(this.superblock, 'the superblock was read before the launch');
       const incarnation = String(notify.incarnation);
+      this.liveIncarnation = incarnation;
       const outcome = await this.options.hooks.join(this, notify, { ...this.superblock, incarnation }, wanted, this.replaces);
       // An engine with new metadata would delete the files on that disk as orphans.
       if (this.replaces && (await this.storage.hasDataArrived()))

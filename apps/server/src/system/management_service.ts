@@ -17,7 +17,7 @@ import { VoterKeeper, listedVoterStep } from '../replica/voters.js';
 import { fabricSecretOf, makeFabricSecret } from './fabric_secret.js';
 import { GroupUpdater, type GroupSender } from './group_updater.js';
 import { JoinBatches, type Joined } from './join_batches.js';
-import { isAvailable } from './member.js';
+import { isAvailable, type Member } from './member.js';
 import { RankNotes } from './rank_notes.js';
 import { isRelocated, localFabricUri, settleLocation } from './relocation.js';
 import type { SystemDb } from './system_db.js';
@@ -37,8 +37,8 @@ export interface ManagementServiceOptions {
   readonly sys: string;
   readonly log: ControlLog;
   readonly transport: RpcTransport;
-  /** UUIDs of this host's engines that do not run, as far as their storage is formatted. */
-  readonly idleUuids: () => ReadonlySet<string>;
+  /** Whether the member's storage is on this host, and the process that joined with it does not run. */
+  readonly isIdle: (member: Member) => boolean;
   /** UUIDs of this host's engines that have a rank. */
   readonly engineUuids?: () => readonly string[];
   /** Whether the storage of this host holds pools. */
@@ -328,11 +328,9 @@ export class ManagementService {
 
   /** The control port may be another one than last time, and engines of this host that do not run are no members at work. */
   private async adoptLocalMembers(db: SystemDb): Promise<void> {
-    const { idleUuids, ownAddress } = this.options;
-    const idle = idleUuids();
+    const { isIdle, ownAddress } = this.options;
     const running = new Set(['Joined', 'Ready', 'Starting', 'Stopping', 'CheckerStarted']);
-    for (const { rank, uuid } of db.state.members) {
-      if (!idle.has(uuid)) continue;
+    for (const { rank } of db.state.members.filter(isIdle)) {
       await db.updateMember(rank, ({ state, address, fabricUri }) => {
         const stopped = running.has(state) && { state: 'Stopped' as const, info: 'daos_server was restarted' };
         if (!stopped && address === ownAddress && localFabricUri(fabricUri) === fabricUri) return undefined;

@@ -86,7 +86,7 @@ export class ReplicaCluster {
       sys: 'daos_server',
       log: this.log,
       transport: this.transport(address),
-      idleUuids: () => this.idle,
+      isIdle: ({ uuid }) => this.idle.has(uuid),
       hasPools: () => this.withPools.has(address),
       groupSender: async ({ mapVersion, engines }) => {
         this.groupMaps.push({ version: mapVersion, size: engines.length });
