@@ -9,6 +9,7 @@ import { REBUILD_RECORD_NEW, type RebuildEvent, type RebuildPool, type RebuildRu
 import { RebuildOp } from '../src/rpc.js';
 
 const { DOWN, DOWNOUT, DRAIN, UPIN } = ComponentStatus;
+const { REBUILD, RECLAIM, FAIL_RECLAIM } = RebuildOp;
 const COUNTS = { found: 4, objects: 4, records: 9, bytes: 90 };
 /** Of the three ranks that take part. */
 const TOTAL = { found: 12, objects: 12, records: 27, bytes: 270 };
@@ -20,6 +21,7 @@ class Fixture {
   readonly clock = new ManualClock();
   /** What engines were asked, each kind of call once for a run. */
   readonly calls: string[] = [];
+  readonly runs: RebuildOp[] = [];
   readonly events: RebuildEvent[] = [];
   isDone = true;
   isClean = true;
@@ -75,6 +77,7 @@ class Fixture {
       engines: {
         prepare: async (rank, run) => {
           this.note('prepare', rank, run);
+          if (rank === 0) this.runs.push(run.op);
           if (this.refusal && run.op === RebuildOp.REBUILD) throw new DaosError(this.refusal);
           return 7n;
         },
@@ -240,6 +243,27 @@ describe('the leader of rebuild', () => {
     };
     await pool.pass(20_000);
     expect(pool.calls.slice(0, 3)).toEqual(['prepare FAIL_RECLAIM 3', 'start FAIL_RECLAIM 3', 'prepare REBUILD 3']);
+  });
+
+  it('empties the destinations of its first movement, because the checker or 0.7.0 may have ended one without a record', async () => {
+    pool.map = [MapOp.DRAIN, MapOp.REVERT_REBUILD].reduce((map, op) => poolMapUpdate(map, op, [3]).map, pool.map);
+    await pool.replaceLeader(2n);
+    await pool.pass(1000);
+    expect(pool.calls).toEqual([]);
+    pool.change(MapOp.DRAIN, [3], 0);
+    await pool.pass(1000);
+    pool.change(MapOp.DRAIN, [2], 0);
+    await pool.pass(1000);
+    expect(pool.runs).toEqual([FAIL_RECLAIM, REBUILD, RECLAIM, REBUILD, RECLAIM]);
+  });
+
+  it('cleans once before it repeats the run of the leader before it', async () => {
+    pool.isDone = false;
+    pool.change(MapOp.EXCLUDE, [3], 0);
+    await pool.pass(1000);
+    await pool.replaceLeader(2n);
+    await pool.pass(1000);
+    expect(pool.runs).toEqual([REBUILD, FAIL_RECLAIM, REBUILD]);
   });
 
   it('takes a drain back whose destination on a faulty device cannot be emptied, and cleans the next map at once', async () => {

@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
-import { PoolMap, STATUS_MOVING, type Uuid } from '@daos/common';
+import { PoolMap, type Uuid } from '@daos/common';
 import { isExcluded } from '@daos/common/internal';
 import { contCatalog, contRelabel, contSkipOids } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
@@ -136,15 +136,12 @@ function readMap(state: RdbQueries): ServiceMetadata['map'] | undefined {
   return version && bytes && { version: decodeU32(version), bytes };
 }
 
-export function queueEdit(tx: RdbTx, { label, map, containerLabel }: ServiceEdit): void {
+function queueEdit(tx: RdbTx, { label, map, containerLabel }: ServiceEdit): void {
   if (label !== undefined) tx.update(POOL_PATH_ROOT, PoolKey.LABEL, encodeText(label));
   if (map && map.version > (readMap(tx)?.version ?? 0)) {
     tx.update(POOL_PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
     tx.update(POOL_PATH_ROOT, PoolKey.MAP_BUFFER, map.bytes);
-    const next = PoolMap.decode(map.bytes, map.version);
-    raiseLevelFor(tx, next);
-    // The map may have ended a movement. A leader that finds no record of rebuild deletes what was left on its destinations.
-    if (next.targetsByStatus(STATUS_MOVING).length === 0) tx.delete(POOL_PATH_ROOT, PoolKey.REBUILD);
+    raiseLevelFor(tx, PoolMap.decode(map.bytes, map.version));
   }
   if (containerLabel) contRelabel(tx, containerLabel.container, containerLabel.label);
 }

@@ -80,8 +80,8 @@ export class RebuildLeader {
   /** Of the last rebuild that did not succeed; a later map brings something new. */
   private failedVersion = 0;
   /**
-   * The map has changed before all was moved. Clients have written to places that it has given up since; should it choose them again, what they
-   * have is old, and what was deleted meanwhile would rise again.
+   * A map may have been replaced before all was moved. Clients have written to places that were given up since; should they be chosen again,
+   * what they have is old, and what was deleted meanwhile would rise again.
    */
   private isSuperseded = false;
   /** Engines go on with a run that has failed or lost its leader, until they are ready for the next one. */
@@ -99,9 +99,9 @@ export class RebuildLeader {
     const { pool } = this.options;
     this.record = await pool.load();
     this.mayEnginesCopy = this.record.isUnclean;
-    // nobody knows which maps there were since data began to move
-    this.isSuperseded = movingTargets(pool.map).length > 0;
-    if (this.isSuperseded) this.agenda.request(this.isStopped ? undefined : delayMs);
+    // The earlier maps are unknown, and the checker or 0.7.0 may have ended a movement without a record.
+    this.isSuperseded = pool.map.version > 1;
+    if (movingTargets(pool.map).length > 0) this.agenda.request(this.isStopped ? undefined : delayMs);
     this.working = this.work();
   }
 
@@ -283,7 +283,6 @@ export class RebuildLeader {
     if (!canMove(pool.map)) return this.agenda.park();
     if (this.isSuperseded) {
       await this.save({ isUnclean: true });
-      this.isSuperseded = false;
       return this.agenda.request(0);
     }
     assert(!this.record.isUnclean, 'the partial copies of an earlier run are deleted before copying starts');
@@ -319,6 +318,7 @@ export class RebuildLeader {
     await conductRun({ ...params, onReady });
     await endRun(params);
     const { pool } = this.options;
+    if (pool.map.version === current.run.version) this.isSuperseded = false;
     // A map that comes before the commit may have given up further places.
     await this.save(() => ({ isUnclean: pool.map.version !== current.run.version }));
     this.cleanFailures = 0;
