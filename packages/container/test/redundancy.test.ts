@@ -1,6 +1,7 @@
-import { ContProp, MapOp, contStatusPack, contStatusUnpack, poolMapUpdate, type Uuid } from '@daos/common';
+import { ContProp, MapOp, contStatusPack, contStatusUnpack, poolMapExclude, poolMapUpdate, type Uuid } from '@daos/common';
 import { ContOpenFlag, ContStatusFlag } from '@daos/container/rpc';
 import { until } from '@daos/gurt/testing';
+import { withoutReturning } from '@daos/pool/ds';
 import { poolChangeTargets } from '@daos/pool/internal';
 import { rdbStringKey } from '@daos/rdb';
 
@@ -193,6 +194,21 @@ describe('redundancy of containers', () => {
     expect(await status(under)).toMatchObject({ healthy });
     const stored = await poolService.read((tx) => tx.lookup([], rdbStringKey('reverted_failures_v1')));
     expect(stored && Buffer.from(stored).toString('hex')).toBe(frozen);
+  });
+
+  it.each([
+    ['the returning rank', [1], false],
+    ['a third rank', [3], false],
+    ['two other ranks', [0, 3], true],
+  ])('judges the exclusion of %s during a reintegration that follows two rebuilt failures', async (_name, ranks, isAtRisk) => {
+    const { poolService } = fixture;
+    const idsOf = (rank: number) => poolService.map.targetsOfRank(rank).map(({ id }) => id);
+    const apply = (op: MapOp, rank: number) => fixture.replaceMap(poolMapUpdate(poolService.map, op, idsOf(rank)).map);
+    const container = await make(1n);
+    for (const rank of [1, 2]) for (const op of [EXCLUDE, FINISH_REBUILD]) apply(op, rank);
+    apply(REINT, 1);
+    const next = withoutReturning(poolMapExclude(poolService.map, ranks.flatMap(idsOf)).map);
+    expect(await poolService.read((tx) => fixture.service.containersAtRisk(tx, next))).toEqual(isAtRisk ? [container] : []);
   });
 
   it('is told as unclean by a query although nothing has marked it yet', async () => {

@@ -25,6 +25,7 @@ import {
   type PoolService,
   type PoolServiceExtension,
 } from '@daos/pool/ds';
+import { revertedFailuresAfter } from '@daos/pool/internal';
 import type { PoolContainer } from '@daos/pool/rpc';
 import { RDB_ROOT, rdbIntegerOf, type RdbTx } from '@daos/rdb';
 
@@ -278,9 +279,10 @@ export class ContService implements PoolServiceExtension {
 
   /** Those without copies are promised nothing: what a lost rank holds of them comes back with it, or not at all. */
   containersAtRisk(tx: RdbTx, map: PoolMap, redundancyMin = 1): Uuid[] {
+    const reverted = revertedFailuresAfter(tx, this.pool.map, map);
     return this.living(tx)
       .filter((uuid) => !contIsMarkedUnclean(tx, uuid) && contNumber(tx, uuid, ContProp.REDUN_FAC) >= redundancyMin)
-      .filter((uuid) => contIsUnclean(tx, map, uuid));
+      .filter((uuid) => contIsUnclean(tx, map, uuid, reverted));
   }
 
   uncleanContainers(tx: RdbTx): Uuid[] {

@@ -36,8 +36,8 @@ export function contIsMarkedUnclean(tx: RdbTx, container: Uuid): boolean {
   return !contStatusUnpack(contNumber(tx, container, ContProp.STATUS)).healthy;
 }
 
-/** DER_RF when the container is unclean, marked or not. */
-export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid): void {
+/** DER_RF when the container is unclean, marked or not. A map that is not stored yet brings its own `reverted` failures. */
+export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid, reverted = revertedFailures(tx)): void {
   const { healthy, mapVersion } = contStatusUnpack(contNumber(tx, container, ContProp.STATUS));
   if (!healthy) {
     const advice = 'daos health check shows how to restore it';
@@ -45,13 +45,13 @@ export function contCheckRedundancy(tx: RdbTx, map: PoolMap, container: Uuid): v
   }
   const level = Number(contNumber(tx, container, ContProp.REDUN_LVL));
   const factor = Number(contNumber(tx, container, ContProp.REDUN_FAC));
-  poolMapRedundancyVerify(map, mapVersion, map.faultLevel(level), factor, revertedFailures(tx));
+  poolMapRedundancyVerify(map, mapVersion, map.faultLevel(level), factor, reverted);
   contCheckTolerance(tx, map, container, mapVersion);
 }
 
-export function contIsUnclean(tx: RdbTx, map: PoolMap, container: Uuid): boolean {
+export function contIsUnclean(tx: RdbTx, map: PoolMap, container: Uuid, reverted?: Set<number>): boolean {
   try {
-    contCheckRedundancy(tx, map, container);
+    contCheckRedundancy(tx, map, container, reverted);
     return false;
   } catch (error) {
     if (isDaosError(error, 'RF')) return true;

@@ -19,7 +19,7 @@ export { checkAttached } from './shard/child.js';
 export { PoolDirectories } from './shard/storage.js';
 export { engineLevel } from './level/engines.js';
 export { dsPoolSvcLevel } from './level/status.js';
-export { revertedFailures } from './service/reverted_failures.js';
+export { revertedFailures, revertedFailuresAfter } from './service/reverted_failures.js';
 export type { PoolRollback, RollbackOptions };
 
 /**

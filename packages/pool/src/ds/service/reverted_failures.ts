@@ -16,12 +16,17 @@ export function revertedFailures(tx: RdbTx): Set<number> {
   return new Set(bytes && CODEC.decode(bytes).failSeqs);
 }
 
-/** `tx` replaces the map `before`. */
-export function noteRevertedFailures(tx: RdbTx, before: PoolMap, map: PoolMap): void {
+/** What `revertedFailures` returns once `map` has replaced `before`; undefined if that reverts nothing. */
+export function revertedFailuresAfter(tx: RdbTx, before: PoolMap, map: PoolMap): Set<number> | undefined {
   const out = map.targetsByStatus(DOWNOUT);
   const isReverted = ({ id }: PoolTarget): boolean => before.targetById(id)?.status === UP;
-  if (!out.some(isReverted)) return;
+  if (!out.some(isReverted)) return undefined;
   const earlier = revertedFailures(tx);
-  const failSeqs = out.filter((target) => isReverted(target) || earlier.has(target.failSeq)).map(({ failSeq }) => failSeq);
-  tx.update(PATH_ROOT, PoolKey.REVERTED_FAILURES, CODEC.encode({ failSeqs }));
+  return new Set(out.filter((target) => isReverted(target) || earlier.has(target.failSeq)).map(({ failSeq }) => failSeq));
+}
+
+/** `tx` replaces the map `before`. */
+export function noteRevertedFailures(tx: RdbTx, before: PoolMap, map: PoolMap): void {
+  const failSeqs = revertedFailuresAfter(tx, before, map);
+  if (failSeqs) tx.update(PATH_ROOT, PoolKey.REVERTED_FAILURES, CODEC.encode({ failSeqs: [...failSeqs] }));
 }
