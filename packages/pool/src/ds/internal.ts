@@ -20,6 +20,7 @@ export { PoolDirectories } from './shard/storage.js';
 export { engineLevel } from './level/engines.js';
 export { dsPoolSvcLevel } from './level/status.js';
 export { revertedFailures, revertedFailuresAfter } from './service/reverted_failures.js';
+export { storeMap } from './service/store_map.js';
 export type { PoolRollback, RollbackOptions };
 
 /**
@@ -34,5 +35,5 @@ export { dsPoolSvcScrub } from './membership/client.js';
 export type { PoolDamage, PoolScrub } from './service/pool_scrub.js';
 export { DamageState, ScrubAction, type PoolDeviceErrors, type PoolScrubCounts, type PoolScrubRun } from '../scrub_rpc.js';
 export { MAP_FLAG_LEVELS, raiseLevelFor } from './level/formats.js';
-export { failureMapsAfter, isMissingIn, type FailureMaps } from './membership/failure_maps.js';
+export { failureMaps, failureMapsAfter, isMissingIn, type FailureMaps } from './membership/failure_maps.js';
 export { dsPoolFailureMaps } from './membership/serve_failure_maps.js';

@@ -5,8 +5,8 @@ import { PoolMap, type Uuid } from '@daos/common';
 import { isExcluded } from '@daos/common/internal';
 import { contCatalog, contRelabel, contSkipOids } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
-import { POOL_PATH_ROOT, PoolKey, decodeU32, encodeText, encodeU32, poolLabel, type PoolStorage } from '@daos/pool/ds';
-import { absencesUpdate, raiseLevelFor } from '@daos/pool/internal';
+import { POOL_PATH_ROOT, PoolKey, decodeU32, encodeText, poolLabel, type PoolStorage } from '@daos/pool/ds';
+import { absencesUpdate, raiseLevelFor, storeMap } from '@daos/pool/internal';
 import { RdbReplica, RdbRouter, type RdbQueries, type RdbTx } from '@daos/rdb';
 import { RsvcRegistry, type RsvcLeader } from '@daos/rsvc';
 
@@ -136,12 +136,15 @@ function readMap(state: RdbQueries): ServiceMetadata['map'] | undefined {
   return version && bytes && { version: decodeU32(version), bytes };
 }
 
-function queueEdit(tx: RdbTx, { label, map, containerLabel }: ServiceEdit): void {
+export function queueEdit(tx: RdbTx, { label, map, containerLabel, skipsObjectIds }: ServiceEdit): void {
   if (label !== undefined) tx.update(POOL_PATH_ROOT, PoolKey.LABEL, encodeText(label));
-  if (map && map.version > (readMap(tx)?.version ?? 0)) {
-    tx.update(POOL_PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
-    tx.update(POOL_PATH_ROOT, PoolKey.MAP_BUFFER, map.bytes);
-    raiseLevelFor(tx, PoolMap.decode(map.bytes, map.version));
+  const stored = readMap(tx);
+  if (map && map.version > (stored?.version ?? 0)) {
+    const next = PoolMap.decode(map.bytes, map.version);
+    // A service that has lost commits may have missed maps, too.
+    const before = stored && !skipsObjectIds ? PoolMap.decode(stored.bytes, stored.version) : undefined;
+    storeMap(tx, next, before, () => true);
+    raiseLevelFor(tx, next);
   }
   if (containerLabel) contRelabel(tx, containerLabel.container, containerLabel.label);
 }

@@ -7,12 +7,11 @@ import type { AuthSys } from '@daos/security/rpc';
 
 import type { PoolContainer } from '../../types.js';
 import { poolBootstrap, type PoolBootstrap } from './bootstrap.js';
-import { decodeU32, encodeU32 } from './codec.js';
+import { decodeU32 } from './codec.js';
 import type { RankWatch } from '../faults/rank_watch.js';
 import { deadRanksInUse, toleranceFacts } from '../health/facts.js';
 import { admitMap } from '../level/formats.js';
 import { levelRefusal, recordedLevel } from '../level/record.js';
-import { noteFailures } from '../membership/failure_maps.js';
 import { poolRetiredRanks } from '../membership/retirement.js';
 import type { RebuildRequest } from '../membership/rebuild_policy.js';
 import { SYSTEM_SELF_HEAL_DEFAULT, type SystemSelfHeal } from '../membership/system_policy.js';
@@ -23,7 +22,7 @@ import type { AuditTargets, PoolRebuild } from './pool_rebuild.js';
 import type { PoolScrub } from './pool_scrub.js';
 import { OpFault } from './op_fault.js';
 import { PATH_ROOT, POOL_GLOBAL_VERSION, PoolKey } from './layout.js';
-import { noteRevertedFailures } from './reverted_failures.js';
+import { storeMap } from './store_map.js';
 import type { ReplicaStart, ReplicaStatus } from '../replicas/remote.js';
 import type { TargetSpace } from '../shard/space.js';
 import type { PoolMapRecord } from '../shard/storage.js';
@@ -384,10 +383,7 @@ export class PoolService implements RsvcLeader {
     const before = this.map;
     assert(map.version > before.version, 'a changed map has a newer version');
     admitMap(this, tx, map, op);
-    tx.update(PATH_ROOT, PoolKey.MAP_VERSION, encodeU32(map.version));
-    tx.update(PATH_ROOT, PoolKey.MAP_BUFFER, map.encode());
-    noteRevertedFailures(tx, before, map);
-    noteFailures(tx, before, map, () => this.containerStates(tx).some(({ unclean }) => unclean));
+    storeMap(tx, map, before, () => this.containerStates(tx).some(({ unclean }) => unclean));
     for (const extension of this.extensions) extension.mapReplaced?.(tx, before, map);
     return () => {
       this.currentMap = map;
