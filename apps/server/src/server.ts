@@ -6,6 +6,7 @@ import {
   DAOS_VERSION,
   ControlClient,
   GrpcTransport,
+  NotLeaderError,
   expiryMetrics,
   loadGrpc,
   logExpiry,
@@ -422,7 +423,12 @@ export class DaosServer {
       hostName: shortName(this.options.hostName ?? hostname()),
     });
     await this.releaseGuard.check({ index: instance.index, incarnation: notify.incarnation, signal });
-    if (this.ms.leads) return joinSystem(this.context, request, this.own.address);
+    try {
+      if (this.ms.leads) return await joinSystem(this.context, request, this.own.address);
+    } catch (error) {
+      // If the lead was lost meanwhile, the next leader is asked.
+      if (this.ms.leads && !(error instanceof NotLeaderError)) throw error;
+    }
     const response = await requestJoin(this.client, request, this.log, signal);
     return {
       rank: response.rank,

@@ -1,7 +1,7 @@
 import { existsSync, mkdirSync, writeFileSync } from 'node:fs';
 import { join } from 'node:path';
 
-import { poolList, storageFormat, storageScan, systemQuery } from '@daos/control';
+import { poolList, storageFormat, storageScan, systemQuery, systemStop } from '@daos/control';
 
 import { DaosServer } from '../src/server.js';
 import { createPool, newSystem, removeSystems, running } from './server_fixture.js';
@@ -65,6 +65,23 @@ describe('format and start', () => {
       system.tell('slow_setup', false);
     }
     await system.waitFor(() => count('engine 0 is ready') === 2);
+    expect((await systemQuery(system.client)).members).toMatchObject([{ state: 'joined' }]);
+  });
+
+  it('repeats the join of an engine whose server loses the lead during it', async () => {
+    const system = await running();
+    const ms = system.server!['ms'];
+    const [engine] = system.server!['harness'].instances;
+    await systemStop(system.client, { force: true });
+    const join = ms.join.bind(ms);
+    ms.join = (...request) => {
+      ms.join = join;
+      ms['requireReplicaNode']().resign();
+      return join(...request);
+    };
+    engine!.start();
+    await system.waitFor(() => engine!.state === 'Ready' || system.logText().includes('exited with status'));
+    expect(engine!.state).toBe('Ready');
     expect((await systemQuery(system.client)).members).toMatchObject([{ state: 'joined' }]);
   });
 
