@@ -245,16 +245,15 @@ describe('the leader of rebuild', () => {
     expect(pool.calls.slice(0, 3)).toEqual(['prepare FAIL_RECLAIM 3', 'start FAIL_RECLAIM 3', 'prepare REBUILD 3']);
   });
 
-  it('empties the destinations of its first movement, because the checker or 0.7.0 may have ended one without a record', async () => {
+  it('cleans on request, and not merely because it is new', async () => {
     pool.map = [MapOp.DRAIN, MapOp.REVERT_REBUILD].reduce((map, op) => poolMapUpdate(map, op, [3]).map, pool.map);
     await pool.replaceLeader(2n);
+    pool.change(MapOp.EXCLUDE, [3], 0);
     await pool.pass(1000);
-    expect(pool.calls).toEqual([]);
-    pool.change(MapOp.DRAIN, [3], 0);
+    expect(pool.runs).toEqual([REBUILD, RECLAIM]);
+    await pool.leader.reclaim();
     await pool.pass(1000);
-    pool.change(MapOp.DRAIN, [2], 0);
-    await pool.pass(1000);
-    expect(pool.runs).toEqual([FAIL_RECLAIM, REBUILD, RECLAIM, REBUILD, RECLAIM]);
+    expect(pool.runs).toEqual([REBUILD, RECLAIM, RECLAIM]);
   });
 
   it('cleans once before it repeats the run of the leader before it', async () => {

@@ -1,4 +1,4 @@
-import { DaosError, type DerName } from '@daos/common';
+import { DaosError, MapOp, type DerName } from '@daos/common';
 import { FEATURE_LEVEL, FEATURE_LEVELS } from '@daos/common/internal';
 import { RDB_ROOT, rdbStringKey } from '@daos/rdb';
 import { LAYOUT_VERSION } from '@daos/vos';
@@ -8,7 +8,7 @@ import { engineLevel, poolHasBounds } from '../../src/ds/level/engines.js';
 import { recordedLevel } from '../../src/ds/level/record.js';
 import { levelStatus, type LevelStatus } from '../../src/ds/level/status.js';
 import { poolRaiseLevel } from '../../src/ds/level/upgrade.js';
-import { poolExtend } from '../../src/ds/membership/map_change.js';
+import { poolChangeTargets, poolExtend } from '../../src/ds/membership/map_change.js';
 import { ServiceFixture } from '../service_fixture.js';
 
 /** How an engine fails RPCs, by their names. */
@@ -77,6 +77,22 @@ it.each([
   await upgrade();
   expect(await status(LAYOUT_VERSION)).toMatchObject({ featureLevel: FEATURE_LEVEL, shardUpgrade: '' });
   expect(FEATURE_LEVELS.at(-1)).toMatchObject({ level: FEATURE_LEVEL, shardLayout: LAYOUT_VERSION });
+});
+
+it.each([
+  ['once if the members have changed', true, [6]],
+  ['never otherwise', false, []],
+])('has the leftovers of 0.7.0 deleted %s', async (_name, isChanged, expected) => {
+  await create(POOL_0_7);
+  const { service } = fixture;
+  if (isChanged) await poolChangeTargets(service, fixture.op(), { op: MapOp.EXCLUDE, targets: [{ rank: 1 }], source: 'admin' });
+  const levels: number[] = [];
+  const reclaim = async () => void levels.push(await service.read(recordedLevel));
+  Object.defineProperty(service, 'rebuild', { value: { reclaim } });
+  await upgrade();
+  await upgrade();
+  // before the level is recorded, so that an interrupted upgrade repeats it
+  expect(levels).toEqual(expected);
 });
 
 it('migrates nothing beside an engine that is too old', async () => {

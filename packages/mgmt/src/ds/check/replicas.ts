@@ -1,7 +1,7 @@
 import { readdir } from 'node:fs/promises';
 import { basename, dirname, join } from 'node:path';
 
-import { PoolMap, type Uuid } from '@daos/common';
+import { PoolMap, STATUS_MOVING, type Uuid } from '@daos/common';
 import { isExcluded } from '@daos/common/internal';
 import { contCatalog, contRelabel, contSkipOids } from '@daos/container/ds';
 import type { Xstream } from '@daos/engine';
@@ -145,6 +145,8 @@ export function queueEdit(tx: RdbTx, { label, map, containerLabel, skipsObjectId
     const before = stored && !skipsObjectIds ? PoolMap.decode(stored.bytes, stored.version) : undefined;
     storeMap(tx, next, before, () => true);
     raiseLevelFor(tx, next);
+    // The map may have ended a movement. A leader that finds no record of rebuild deletes what was left on its destinations.
+    if (next.targetsByStatus(STATUS_MOVING).length === 0) tx.delete(POOL_PATH_ROOT, PoolKey.REBUILD);
   }
   if (containerLabel) contRelabel(tx, containerLabel.container, containerLabel.label);
 }

@@ -1,5 +1,5 @@
 import { DaosError, PoolProp, uuidGenerate } from '@daos/common';
-import { FEATURE_LEVEL, RECORDED_LEVEL_MIN } from '@daos/common/internal';
+import { FEATURE_LEVEL, FeatureLevel, RECORDED_LEVEL_MIN } from '@daos/common/internal';
 import type { RdbTx } from '@daos/rdb';
 
 import { evictAll } from '../ops/handles.js';
@@ -24,12 +24,15 @@ const UPGRADE_COMPLETED = 2n;
  */
 export async function poolRaiseLevel(system: PoolSystem, service: PoolService, op: OpId): Promise<void> {
   // The replacement of a dead rank needs this upgrade, so only a migration of shards waits for such a rank.
-  const migratesShards = (await service.readCommitted(recordedLevel)) < RECORDED_LEVEL_MIN;
+  const level = await service.readCommitted(recordedLevel);
+  const migratesShards = level < RECORDED_LEVEL_MIN;
   const ranks = (): number[] => (migratesShards ? service.map.servingRanks() : runningRanks(service));
   await checkEngines(service, ranks(), FEATURE_LEVEL, `upgrade pool ${service.uuid}`);
   await poolUpgrade(service, op);
   await service.duties?.spreadProps();
   await upgradeShards(system, service, ranks());
+  // Up to 0.7.0, a reverted movement left writes on its destinations, from which a later one could restore deleted keys.
+  if (level < FeatureLevel.SUCCESSION && service.map.version > 1) await service.rebuild?.reclaim?.();
   await service.change(async (tx) => recordLevel(tx));
   await service.duties?.spreadProps();
 }

@@ -20,6 +20,8 @@ export interface PoolRebuild {
    * DER_CANCELED.
    */
   withoutCopying?(work: () => Promise<void>, signal: AbortSignal): Promise<void>;
+  /** Stores the duty to delete the shards that the map does not count on, which then happens in the background. */
+  reclaim?(): Promise<void>;
   /** The pool's record of damage has no lost data any more. */
   lossesEnded?(): Promise<void>;
   /** The containers of which the failed targets hold no object that their reintegration would lose. */

@@ -118,6 +118,11 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
     await this.leader?.stopByHand(options);
   }
 
+  async reclaim(): Promise<void> {
+    await this.starting;
+    await this.leader?.reclaim();
+  }
+
   async lossesEnded(): Promise<void> {
     await this.leader?.lossesEnded();
   }

@@ -26,7 +26,7 @@ export function noteEndedMovement(tx: RdbTx, before: PoolMap, next: PoolMap): vo
 
 function loadRecord(tx: RdbTx, map: PoolMap): RebuildRecord {
   const value = tx.lookup(POOL_PATH_ROOT, PoolKey.REBUILD);
-  // An older release has changed the members, and no RECLAIM has run since.
+  // An older release or the checker has changed the members, and no RECLAIM has run since.
   return value ? rebuildRecordDecode(value) : { ...REBUILD_RECORD_NEW, isUnclean: map.version > 1 };
 }
 

@@ -99,9 +99,9 @@ export class RebuildLeader {
     const { pool } = this.options;
     this.record = await pool.load();
     this.mayEnginesCopy = this.record.isUnclean;
-    // The earlier maps are unknown, and the checker or 0.7.0 may have ended a movement without a record.
-    this.isSuperseded = pool.map.version > 1;
-    if (movingTargets(pool.map).length > 0) this.agenda.request(this.isStopped ? undefined : delayMs);
+    // nobody knows which maps there were since data began to move
+    this.isSuperseded = movingTargets(pool.map).length > 0;
+    if (this.isSuperseded) this.agenda.request(this.isStopped ? undefined : delayMs);
     this.working = this.work();
   }
 
@@ -141,6 +141,12 @@ export class RebuildLeader {
   request(delayMs: number | undefined): void {
     this.isHalted = false;
     this.agenda.request(delayMs);
+    this.wake?.();
+  }
+
+  /** Has the shards deleted that the map does not count on. It resolves when that duty is stored. */
+  async reclaim(): Promise<void> {
+    await this.save({ isUnclean: true });
     this.wake?.();
   }
 
