@@ -59,8 +59,8 @@ describe('redundancy groups after failures', () => {
     expect([kept(EXCLUDE), kept(MapOp.DRAIN)]).toEqual([[true], [false]]);
   });
 
-  it('keep their shards on a rank that returns before the rebuild has finished', () => {
-    const [whole, returning] = [placed(4), placed(4, [EXCLUDE, 1], [REINT, 1])];
+  it.each([[[1]], [[1, 2]]])('keep their shards on ranks %j that return before the rebuild has finished', (ranks) => {
+    const [whole, returning] = [placed(4), placed(4, [EXCLUDE, ...ranks], [REINT, ...ranks])];
     const kept = (className: string) => {
       const own = units(className).filter((unit) => ranksOf(whole, unit)[0] === 1);
       return [...new Set(own.map((unit) => isNeeded(returning, unit, { rank: 1, target: 0 }, RULES, true)))];

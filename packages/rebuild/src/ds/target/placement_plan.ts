@@ -114,13 +114,18 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
   const readable = readableGroup(placement, unit, rules);
   if (readable.length === 0 || readable.some(isOwn)) return true;
   const target = placement.map.targetOf(self.rank, self.target);
-  const { kind, dataCells } = objectIdClass(oid);
-  if (hasFailed(target)) return true;
-  if (isReturning(target) && (kind === 'rp' || readable.length >= dataCells)) return true;
+  if (hasFailed(target) || isReturning(target)) return true;
   const { shards } = placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true });
   if (!isFailed) return shards.some(isOwn);
   // a destination starts empty
   return shards[shard]?.reintegrating === true && !isDestination(placement, unit, self, rules);
+}
+
+/** Whether some shards of an erasure-coded group are in service, but too few to tell what another one should have. */
+export function lacksSources(placement: Placement, unit: UnitOid, rules: Rules): boolean {
+  const { kind, dataCells } = objectIdClass(unit.oid);
+  const { length } = readableGroup(placement, unit, rules);
+  return kind === 'ec' && length > 0 && length < dataCells;
 }
 
 /** Whether a shard belongs on this target once the running changes have ended. */

@@ -1,9 +1,10 @@
 import { dsContShard } from '@daos/container/ds';
 import { isDaosError, type UnitOid, type Uuid } from '@daos/common';
+import { isReturning } from '@daos/common/internal';
 import { checkAttached } from '@daos/pool/internal';
 
 import { RebuildOp } from '../../rpc.js';
-import { isDestination, isNeeded } from './placement_plan.js';
+import { isDestination, isNeeded, lacksSources } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { scanObjects } from './scan.js';
 
@@ -13,10 +14,13 @@ import { scanObjects } from './scan.js';
  * that the movement does not fill to the RECLAIM after it.
  */
 export async function reclaim(context: RunContext): Promise<void> {
-  const { child, counts, placement, self, settings } = context;
+  const { child, counts, lostGroups, placement, self, settings } = context;
+  const own = settings.map.targetOf(self.rank, self.target);
   const isFailed = settings.op === RebuildOp.FAIL_RECLAIM;
   await scanObjects(context, async (container, { oid }, rules) => {
-    if (isNeeded(placement, oid, self, rules, isFailed)) return;
+    // What cannot be compared must not return to service, unless it is the data itself.
+    const isOutdated = own && isReturning(own) && lacksSources(placement, oid, rules) && !(await lostGroups.isHeldBy(own, container, oid));
+    if (!isOutdated && isNeeded(placement, oid, self, rules, isFailed)) return;
     if (child.isDetached && isFailed && !isDestination(placement, oid, self, rules)) return;
     checkAttached(child, self.target);
     counts.found++;
