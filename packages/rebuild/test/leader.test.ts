@@ -256,6 +256,16 @@ describe('the leader of rebuild', () => {
     expect(pool.runs).toEqual([REBUILD, RECLAIM, RECLAIM]);
   });
 
+  it('leaves a requested cleaning to the movement that waits', async () => {
+    pool.change(MapOp.EXCLUDE, [3], 'parked');
+    await pool.leader.reclaim();
+    await pool.pass(10_000);
+    expect(pool.runs).toEqual([]);
+    pool.leader.request(0);
+    await pool.pass(1000);
+    expect(pool.runs).toEqual([FAIL_RECLAIM, REBUILD, RECLAIM]);
+  });
+
   it('cleans once before it repeats the run of the leader before it', async () => {
     pool.isDone = false;
     pool.change(MapOp.EXCLUDE, [3], 0);

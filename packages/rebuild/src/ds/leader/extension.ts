@@ -119,7 +119,6 @@ class PoolRebuilder implements PoolServiceExtension, PoolRebuild {
   }
 
   async reclaim(): Promise<void> {
-    await this.starting;
     await this.leader?.reclaim();
   }
 

@@ -144,9 +144,12 @@ export class RebuildLeader {
     this.wake?.();
   }
 
-  /** Has the shards deleted that the map does not count on. It resolves when that duty is stored. */
+  /** Has the shards deleted that the map does not count on, also by a later leader. DER_AGAIN before `start` has ended. */
   async reclaim(): Promise<void> {
-    await this.save({ isUnclean: true });
+    if (!this.working) throw new DaosError('AGAIN', `${this.options.name}: the leader of rebuild is starting`);
+    // A movement cleans only when it begins to copy, because a salvage may need the writes on its destinations until then.
+    if (movingTargets(this.options.pool.map).length > 0) this.isSuperseded = true;
+    else await this.save({ isUnclean: true });
     this.wake?.();
   }
 
