@@ -25,6 +25,7 @@ describe('a container without redundancy', () => {
     ['together', 'mirror write snapshot write fail:1 fail:2 rebuild'],
     ['together before the rebuild', 'mirror write snapshot write fail:1 fail:2 reintegrate:1 reintegrate:2'],
     ['one before the rebuild', 'mirror write snapshot write fail:1 fail:2 reintegrate:1 rebuild'],
+    ['early, with two shards each', 'promise drain:3 rebuild drain:2 rebuild mirror write snapshot write fail:1 reintegrate:1'],
     ['in the order of their failures', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild'],
     ['in the other order', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:2 rebuild'],
     ['alone, and a repair follows', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild salvage'],

@@ -24,6 +24,7 @@ interface Unclean {
  */
 export class LostGroups {
   private readonly containers = new Map<Uuid, Promise<Unclean | undefined>>();
+  private readonly healthyVersions = new Map<Uuid, number>();
   private fetched: FailureHistory | undefined;
 
   constructor(
@@ -53,6 +54,15 @@ export class LostGroups {
     return (await this.holders(container, unit)).some(({ targetId, shard }) => targetId === own.id && shard === unit.shard);
   }
 
+  /**
+   * As `isHeldBy`, for a group that has too few shards in service. Its container is still healthy if that target's fault domain has several
+   * of them, and then only an accepted loss has given them up.
+   */
+  async dependsOn(own: PoolTarget, container: Uuid, unit: UnitOid): Promise<boolean> {
+    if (await this.uncleanOf(container)) return this.isHeldBy(own, container, unit);
+    return own.failSeq > (this.healthyVersions.get(container) ?? 0);
+  }
+
   private async holders(container: Uuid, unit: UnitOid): Promise<Holder[]> {
     const unclean = this.failed.length > 0 && !isUnreplicated(unit) && (await this.uncleanOf(container));
     return unclean ? unclean.history.holdersOfLost(this.map, this.failed, unit, unclean, unclean.since) : [];
@@ -71,6 +81,7 @@ export class LostGroups {
   private async query(container: Uuid): Promise<Unclean | undefined> {
     const { xs, pool } = this;
     const { isUnclean, healthyVersion: since } = await dsContHealth(xs, pool, container);
+    this.healthyVersions.set(container, since);
     if (!isUnclean) return undefined;
     return { since, faultLevel: (await dsContPlacement(xs, pool, container)).redundancyLevel, history: await this.history() };
   }

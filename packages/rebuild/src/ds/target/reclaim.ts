@@ -1,4 +1,4 @@
-import { dsContShard } from '@daos/container/ds';
+import { dsContReportLoss, dsContShard } from '@daos/container/ds';
 import { isDaosError, type UnitOid, type Uuid } from '@daos/common';
 import { isReturning } from '@daos/common/internal';
 import { checkAttached } from '@daos/pool/internal';
@@ -15,17 +15,21 @@ import { scanObjects } from './scan.js';
  */
 export async function reclaim(context: RunContext): Promise<void> {
   const { child, counts, lostGroups, placement, self, settings } = context;
-  const own = settings.map.targetOf(self.rank, self.target);
+  const own = placement.map.targetOf(self.rank, self.target);
   const isFailed = settings.op === RebuildOp.FAIL_RECLAIM;
+  const damaged = new Set<Uuid>();
   await scanObjects(context, async (container, { oid }, rules) => {
     // What cannot be compared must not return to service, unless it is the data itself.
-    const isOutdated = own && isReturning(own) && lacksSources(placement, oid, rules) && !(await lostGroups.isHeldBy(own, container, oid));
-    if (!isOutdated && isNeeded(placement, oid, self, rules, isFailed)) return;
+    if (own && isReturning(own) && lacksSources(placement, oid, rules)) {
+      if (await lostGroups.dependsOn(own, container, oid)) return void damaged.add(container);
+    } else if (isNeeded(placement, oid, self, rules, isFailed)) return;
     if (child.isDetached && isFailed && !isDestination(placement, oid, self, rules)) return;
     checkAttached(child, self.target);
     counts.found++;
     if (await discardShard(context, container, oid)) counts.objects++;
   });
+  // The next run hands such shards over only in an unclean container.
+  for (const container of damaged) await context.askService(() => dsContReportLoss(context.xs, settings.pool, container));
 }
 
 /** Deletes a shard's versions up to the run's epoch. False if its container is gone. */
