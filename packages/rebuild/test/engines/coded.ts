@@ -23,6 +23,14 @@ export function codedObject(cont: DcCont, lo: number): DcObject {
   return dcObjOpen(cont, objectIdEncode({ hi: 0n, lo: BigInt(lo) }, ObjectType.MULTI_HASHED, redundancy, groupCount), { writable: true });
 }
 
+/** A stop can leave a transaction of the background encoder in doubt, which only the exclusion decides. */
+export async function stopAndExclude(engines: Engines, pool: DcPool, rank: number): Promise<number> {
+  await engines.stopRank(rank);
+  const { mapVersion } = await dsPoolSvcExclude(engines.engine(0).xs, engines.svc, [{ rank }]);
+  await pool.query({ bits: 0, timeoutMs: 60_000 });
+  return mapVersion;
+}
+
 /** An engine ends for good; `check` is called when it is missing, and again when the others have all data. */
 export async function loseEngine(
   engines: Engines,
@@ -30,9 +38,7 @@ export async function loseEngine(
   rank: number,
   check: () => Promise<void>,
 ): Promise<Awaited<ReturnType<Engines['run']>>> {
-  await engines.stopRank(rank);
-  const { mapVersion } = await dsPoolSvcExclude(engines.engine(0).xs, engines.svc, [{ rank }]);
-  await pool.query({ bits: 0, timeoutMs: 60_000 });
+  const mapVersion = await stopAndExclude(engines, pool, rank);
   await check();
   const progress = await engines.run(RebuildOp.REBUILD, mapVersion);
   await engines.finish();

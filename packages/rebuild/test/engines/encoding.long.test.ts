@@ -6,7 +6,7 @@ import { dcObjFetch, dcObjQueryKey, dcObjUpdate, type DcObject } from '@daos/obj
 import type { DcPool } from '@daos/pool/dc';
 import { dsPoolSvcSetProp } from '@daos/pool/ds';
 
-import { codedContainer, codedObject, loseEngine } from './coded.js';
+import { codedContainer, codedObject, loseEngine, stopAndExclude } from './coded.js';
 import { Engines } from './engines.js';
 
 const CELL_BYTES = 4096;
@@ -84,7 +84,7 @@ describe('an erasure-coded log of small records', () => {
     expect((await dcObjQueryKey(obj, 0, {})).maxEpoch).toBe(maxEpoch);
     await expectAll();
     for (const rank of [4, 3]) await loseEngine(engines, pool, rank, expectAll);
-    await engines.stopRank(2);
+    await stopAndExclude(engines, pool, 2);
     await expectAll();
   }, 300_000);
 });

@@ -6,7 +6,7 @@ import type { DcPool } from '@daos/pool/dc';
 import { dsPoolSvcExclude, dsPoolSvcReint } from '@daos/pool/ds';
 
 import { REBUILD_DISCARD, RebuildOp } from '../../src/rpc.js';
-import { codedContainer, codedObject, loseEngine } from './coded.js';
+import { codedContainer, codedObject, loseEngine, stopAndExclude } from './coded.js';
 import { Engines } from './engines.js';
 
 const CELL_BYTES = 4096;
@@ -81,7 +81,7 @@ describe('an erasure-coded object', () => {
       expect(progress.objects).toBe(progress.found);
       expect(progress.records).toBeGreaterThan(0n);
     }
-    await engines.stopRank(2);
+    await stopAndExclude(engines, pool, 2);
     await expectStates();
   }, 180_000);
 });
