@@ -67,4 +67,17 @@ describe('redundancy groups after failures', () => {
     };
     expect([kept('RP_2G1'), kept('EC_2P1G1')]).toEqual([[true], [true]]);
   });
+
+  it.each(['RP_2G1', 'EC_2P1G1'])(
+    'keep what a stand-in has received of %s through a failed rebuild, if too few shards are left',
+    (name) => {
+      const whole = placed(6);
+      const kept = (placement: Placement) => {
+        const lost = units(name).filter((unit) => String(ranksOf(whole, unit).slice(0, 2)) === '1,2');
+        const standIn = (unit: (typeof lost)[number]) => ({ rank: ranksOf(placement, unit)[0] ?? -1, target: 0 });
+        return [...new Set(lost.map((unit) => isNeeded(placement, unit, standIn(unit), RULES, true)))];
+      };
+      expect([kept(placed(6, [EXCLUDE, 1])), kept(placed(6, [EXCLUDE, 1], [EXCLUDE, 2]))]).toEqual([[false], [true]]);
+    },
+  );
 });

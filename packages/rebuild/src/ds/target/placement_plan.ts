@@ -52,16 +52,24 @@ export function missingShards(placement: Placement, unit: UnitOid, self: Self, {
 }
 
 /**
- * The unreplicated shard that clients wrote on this target while its own was down, if it has to move on: no layout lists such a stand-in
- * as in service, so `missingShards` finds no source. `settled`: the placement without the targets that are being filled.
+ * The shard that clients wrote on this target while its own was down, if it has to move on and its group cannot restore it: no layout lists
+ * such a stand-in as in service, so `missingShards` finds no source. `settled`: the placement without the targets that are being filled.
  */
 export function standInShards(placement: Placement, settled: Placement, unit: UnitOid, self: Self, { faultLevel }: Rules): MissingShard[] {
   const { oid, shard, layoutVersion } = unit;
-  if (!isUnreplicated(unit) || readableGroup(placement, unit, { faultLevel }).length > 0) return [];
-  const [own] = settled.placeGroup(oid, shard, { faultLevel, layoutVersion, forClients: true });
+  const group = Math.trunc(shard / objectIdClass(oid).groupSize);
+  const wanted = placement.findRebuild(oid, placement.map.version, { faultLevel, layoutVersion, group }).filter((to) => to.shard === shard);
+  if (wanted.length === 0) return [];
+  const readable = readableGroup(placement, unit, { faultLevel });
+  if (suffice(readable, unit) || readable.some((place) => place.shard === shard)) return [];
+  const own = settled.placeGroup(oid, group, { faultLevel, layoutVersion, forClients: true }).find((place) => place.shard === shard);
   if (!own || !isAt(own, self)) return [];
-  const wanted = placement.findRebuild(oid, placement.map.version, { faultLevel, layoutVersion, group: shard });
   return wanted.filter(({ targetId }) => targetId !== own.targetId).map((found) => ({ ...found, sources: [own] }));
+}
+
+/** Whether these shards of a group can restore the others. */
+function suffice(readable: readonly ShardPlace[], { oid }: UnitOid): boolean {
+  return readable.length >= Math.max(1, objectIdClass(oid).dataCells);
 }
 
 /** Whether this target holds a shard of an erasure-coded group of which too few are left to restore the others. */
@@ -104,7 +112,7 @@ export function hasFailed(target: PoolTarget | undefined): boolean {
 
 /**
  * Whether the pool still counts on a shard that this target has. `isFailed`: a rebuild has failed, and what it has filled counts for nothing.
- * Where no replica is in service, whatever there is counts: it may be all that was written since the others went. So do the replicas on a
+ * Where too few shards are in service, whatever there is counts: it may be all that was written since the others went. So do the replicas on a
  * target that returns from a failure (`REBUILD_DISCARD`): an only replica is the data itself, and others are compared with their sources.
  * What its stand-ins have received counts until it is back in service, because the sources may fail.
  */
@@ -112,7 +120,7 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
   const { oid, shard, layoutVersion } = unit;
   const isOwn = (place: ShardPlace): boolean => isAt(place, self) && place.shard === shard;
   const readable = readableGroup(placement, unit, rules);
-  if (readable.length === 0 || readable.some(isOwn)) return true;
+  if (!suffice(readable, unit) || readable.some(isOwn)) return true;
   const target = placement.map.targetOf(self.rank, self.target);
   if (hasFailed(target) || isReturning(target)) return true;
   const { shards } = placement.placeObject(oid, { ...rules, layoutVersion, readOnly: true });
@@ -123,9 +131,8 @@ export function isNeeded(placement: Placement, unit: UnitOid, self: Self, rules:
 
 /** Whether some shards of an erasure-coded group are in service, but too few to tell what another one should have. */
 export function lacksSources(placement: Placement, unit: UnitOid, rules: Rules): boolean {
-  const { kind, dataCells } = objectIdClass(unit.oid);
-  const { length } = readableGroup(placement, unit, rules);
-  return kind === 'ec' && length > 0 && length < dataCells;
+  const readable = readableGroup(placement, unit, rules);
+  return readable.length > 0 && !suffice(readable, unit);
 }
 
 /** Whether a shard belongs on this target once the running changes have ended. */

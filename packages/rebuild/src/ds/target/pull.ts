@@ -34,7 +34,7 @@ import { digestsAt, forgetMissing, forgetSuperseded, mayHaveEarlierState } from 
 import { readList } from './list_calls.js';
 import { LostShards, SourceLost } from './lost_shard.js';
 import { OutdatedCells } from './outdated_cells.js';
-import { isUnreplicated } from './placement_plan.js';
+import { isUnreplicated, readableGroup } from './placement_plan.js';
 import type { RunContext } from './run_context.js';
 import { flavoursOf } from './serve_reads.js';
 import { ShardReads } from './shard_reads.js';
@@ -342,8 +342,7 @@ export class Pull {
     const oid = { hi: shard.oidHi, lo: shard.oidLo };
     const retry = context.patience();
     const unit = { oid, shard: shard.shard, layoutVersion: shard.layoutVersion };
-    // the only replica of a returning target is added to what others have written meanwhile
-    const onlyAdds = (this.isAnyReturning && isUnreplicated(unit)) || (await context.lostGroups.has(shard.container, unit));
+    const onlyAdds = await this.onlyAdds(shard.container, unit, source);
     const copied = this.copied.get(shard) ?? new CopiedDkeys();
     copied.onlyAdds = onlyAdds;
     this.copied.set(shard, copied);
@@ -367,6 +366,15 @@ export class Pull {
     });
     counts.records += records;
     counts.bytes += bytes;
+  }
+
+  /** Whether the source may lack what is here: a returning target has the data from before its failure, and its stand-in the later. */
+  private async onlyAdds(container: Uuid, unit: UnitOid, source: ShardPlace | undefined): Promise<boolean> {
+    const { context } = this;
+    if (isUnreplicated(unit)) return this.isAnyReturning;
+    if (await context.lostGroups.has(container, unit)) return true;
+    const rules = source && (await context.placeRules(container));
+    return !!rules && !readableGroup(context.placement, unit, rules).some(({ targetId }) => targetId === source.targetId);
   }
 
   /**
