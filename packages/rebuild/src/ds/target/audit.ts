@@ -44,20 +44,27 @@ export function isGroupLost(placement: Placement, unit: UnitOid, { since, faultL
 }
 
 async function hasLostObject(xs: Xstream, pool: Uuid, placement: Placement, container: ContainerAudit): Promise<boolean> {
+  try {
+    return await hasObject(xs, pool, container.uuid, (unit) => isGroupLost(placement, unit, container));
+  } catch (error) {
+    // an object that cannot be placed, or a container that is being destroyed
+    if (isDaosError(error, 'INVAL', 'NONEXIST')) return true;
+    throw error;
+  }
+}
+
+/** Scans a container's shard on this target, beside other work. */
+export async function hasObject(xs: Xstream, pool: Uuid, container: Uuid, matches: (unit: UnitOid) => boolean): Promise<boolean> {
   const turns = xs.sched.request({ type: ReqType.MIGRATE, pool });
   try {
     let anchor: Uint8Array | undefined;
     do {
       await turns.yield();
-      const page = await dsContShard(xs, pool, container.uuid, (vos) => vosShardObjects(vos, PAGE_OBJECTS, anchor));
-      if (page.items.some(({ oid }) => isGroupLost(placement, oid, container))) return true;
+      const page = await dsContShard(xs, pool, container, (vos) => vosShardObjects(vos, PAGE_OBJECTS, anchor));
+      if (page.items.some(({ oid }) => matches(oid))) return true;
       anchor = page.next;
     } while (anchor);
     return false;
-  } catch (error) {
-    // an object that cannot be placed, or a container that is being destroyed
-    if (isDaosError(error, 'INVAL', 'NONEXIST')) return true;
-    throw error;
   } finally {
     turns.end();
   }

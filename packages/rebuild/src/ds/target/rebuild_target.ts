@@ -15,6 +15,7 @@ import { LostGroups } from './lost_groups.js';
 import { isUnreplicated } from './placement_plan.js';
 import { serveReads } from './serve_reads.js';
 import { TargetRun, type TargetProgress } from './target_run.js';
+import { reportUnnoticedLosses } from './unnoticed_losses.js';
 
 /** Objects that are looked at in one go. */
 const PAGE_OBJECTS = 64;
@@ -125,11 +126,15 @@ class RebuildTarget {
     await children.settled(pool);
     if (children.isCorrupt(pool)) return dsPoolReplaceShard(this.xs, pool, spared);
     const { vos } = dsPoolChildLookup(this.xs, pool);
-    const isOnlyCopy = onlyCopies(this.xs, pool, map && PoolMap.decode(map.bytes, map.version));
+    const decoded = map && PoolMap.decode(map.bytes, map.version);
+    const own = decoded?.targetOf(this.xs.engine.rank, this.xs.target);
+    const healthy = vos.containerList().filter((container) => !spared.includes(container));
+    const unclean = new Set([...spared, ...(own ? await reportUnnoticedLosses(this.xs, pool, own, healthy) : [])]);
+    const isOnlyCopy = onlyCopies(this.xs, pool, decoded);
     for (const container of vos.containerList()) {
       await whenFree(() =>
         dsContShard(this.xs, pool, container, async (shard) => {
-          const isSpared = spared.includes(container);
+          const isSpared = unclean.has(container);
           if (!isSpared) await decideOpen(shard, keepsReplicas);
           if (isSpared && !keepsReplicas) await discardObjects(shard, async (oid) => !(await isOnlyCopy(container, oid)));
           else if (!isSpared && keepsReplicas) await discardObjects(shard, isUnreplicated);
