@@ -25,6 +25,10 @@ const STORES = 48;
 const KEYS = 6;
 const WRITERS = 8;
 const INTERRUPTED = 'interrupted';
+/** Erasure coding splits such a value. */
+const LARGE_BYTES = 6000;
+/** Its hash selects the two shards that share a rank; the step `unnoticed` fails otherwise. */
+const PLANTED = 'key5';
 
 /** What the owner of the container does and checks. */
 class Owner {
@@ -32,6 +36,9 @@ class Owner {
   classes = CLASSES;
   /** Whether it opens an unclean container by force, instead of giving up the data of the ranks that are out. */
   forces = false;
+  /** A value is its key, padded to this length. */
+  valueBytes = 0;
+  private readonly planted: string[] = [];
   private generation = 0;
   private snapshot: { readonly epoch: Epoch; readonly generation: number } | undefined;
   /** Whether each transaction was acknowledged. */
@@ -54,8 +61,30 @@ class Owner {
       this.oids.push((await container.kvCreate({ class: this.classes[this.oids.length % this.classes.length] ?? '' })).oid);
     const [old, keys] = [keysOf(this.generation), keysOf(++this.generation)];
     await Promise.all(
-      this.stores(container).flatMap((kv) => [...old.map((key) => kv.remove(key)), ...keys.map((key) => kv.put(key, key))]),
+      this.stores(container).flatMap((kv) => [
+        ...old.map((key) => kv.remove(key)),
+        ...keys.map((key) => kv.put(key, key.padEnd(this.valueBytes))),
+      ]),
     );
+  }
+
+  /** Makes a single erasure-coded store, of which the rank has two shards, with a single key. A small value is on two of the three. */
+  async plant(rank: number): Promise<void> {
+    const container = await this.open();
+    // That fetches the current map.
+    await this.pool.query();
+    for (let tries = 0; this.oids.length === 0; tries++) {
+      if (tries === STORES) throw new InvariantError(`no object has two shards on rank ${rank}`);
+      const { oid } = await container.kvCreate({ class: 'EC_2P1G1' });
+      const { groups } = container.objOpen(oid).layout();
+      if (groups.flat().filter((place) => place.rank === rank).length === 2) this.oids.push(oid);
+    }
+    this.planted.push(PLANTED);
+    await this.stores(container)[0]?.put(PLANTED, PLANTED);
+  }
+
+  async expectHealthy(): Promise<void> {
+    await this.pool.contOpen(LABEL);
   }
 
   async takeSnapshot(): Promise<void> {
@@ -88,7 +117,7 @@ class Owner {
     const committed: string[] = [];
     for (const [id, isAcknowledged] of transactions.entries())
       if (isAcknowledged || (await stores[0]?.get(`${INTERRUPTED} ${id}`))) committed.push(`${INTERRUPTED} ${id}`);
-    await expectKeys(stores, [...keysOf(this.generation), ...committed]);
+    await expectKeys(stores, [...keysOf(this.generation), ...this.planted, ...committed]);
     if (snapshot) await expectKeys(stores, keysOf(snapshot.generation), container.txOpenSnap(snapshot.epoch));
   }
 
@@ -110,7 +139,7 @@ function keysOf(generation: number): string[] {
 async function expectKeys(stores: readonly KvObject[], keys: readonly string[], tx?: Tx): Promise<void> {
   for (const [i, kv] of stores.entries()) {
     const found: string[] = [];
-    for await (const key of kv.keys(tx && { tx })) found.push(String(await kv.get(key, tx && { tx })));
+    for await (const key of kv.keys(tx && { tx })) found.push(String(await kv.get(key, tx && { tx })).trimEnd());
     if (String(found.sort()) !== String(keys.toSorted()))
       throw new InvariantError(`store ${i}${tx ? ' in the snapshot' : ''} has [${found}] instead of [${keys}]`);
   }
@@ -147,6 +176,11 @@ class Steps {
     this.owner.forces = true;
   }
 
+  /** Before the first write: no shard of an erasure-coded object has a whole value. */
+  async enlarge(): Promise<void> {
+    this.owner.valueBytes = LARGE_BYTES;
+  }
+
   /** As the runbook says for a rank that is lost for good. Then it checks the data. */
   salvage(): Promise<void> {
     return this.thread.run(async () => {
@@ -157,6 +191,16 @@ class Steps {
 
   write(): Promise<void> {
     return this.thread.run(() => this.owner.write());
+  }
+
+  /** Instead of `write`: one object, of which no other rank has anything. */
+  plant(rank: number): Promise<void> {
+    return this.thread.run(() => this.owner.plant(rank));
+  }
+
+  /** The container is still healthy. */
+  unnoticed(): Promise<void> {
+    return this.thread.run(() => this.owner.expectHealthy());
   }
 
   snapshot(): Promise<void> {

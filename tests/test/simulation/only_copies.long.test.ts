@@ -3,6 +3,8 @@ import { fileURLToPath } from 'node:url';
 import { promisify } from 'node:util';
 
 const PROGRAM = fileURLToPath(new URL('../../src/simulation/only_copies.js', import.meta.url));
+/** Rank 1 lacks the second write, which only its stand-ins and the other shards have. */
+const MISSED_A_WRITE = 'promise mirror enlarge write fail:1 write fail:2';
 
 async function play(steps: string): Promise<unknown> {
   return JSON.parse((await promisify(execFile)(process.execPath, [PROGRAM, '2', ...steps.split(' ')])).stdout);
@@ -26,6 +28,9 @@ describe('a container without redundancy', () => {
     ['together before the rebuild', 'mirror write snapshot write fail:1 fail:2 reintegrate:1 reintegrate:2'],
     ['one before the rebuild', 'mirror write snapshot write fail:1 fail:2 reintegrate:1 rebuild'],
     ['early, with two shards each', 'promise drain:3 rebuild drain:2 rebuild mirror write snapshot write fail:1 reintegrate:1'],
+    ['after a loss that nobody has noticed', 'promise drain:3 rebuild drain:2 rebuild mirror plant:1 fail:1 rebuild unnoticed'],
+    ['one early with old data, and a repair follows', `${MISSED_A_WRITE} reintegrate:1 rebuild salvage`],
+    ['both early, one with old data', `${MISSED_A_WRITE} reintegrate:1 reintegrate:2`],
     ['in the order of their failures', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild'],
     ['in the other order', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:2 rebuild'],
     ['alone, and a repair follows', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild salvage'],
