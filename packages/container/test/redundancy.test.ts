@@ -57,6 +57,16 @@ describe('redundancy of containers', () => {
     expect(fixture.targets.unclean.get(under.container)).toBeUndefined();
   });
 
+  it('gives up the data of a failed rank only by force, also while it is healthy', async () => {
+    const { under } = await fixture.open(alice, await make(1n), RW);
+    const before = await status(under);
+    await exclude(1);
+    await contSetProps(fixture.service, fixture.op(), under, HEALTHY);
+    expect(await status(under)).toEqual(before);
+    await contSetProps(fixture.service, fixture.op(), under, ACCEPT_LOSS);
+    expect(await status(under)).toMatchObject({ healthy: true, mapVersion: fixture.poolService.map.version });
+  });
+
   it.each(['admin', 'detection'] as const)(
     'keeps a rank in the pool that it would lose data without, unless forced: %s',
     async (source) => {

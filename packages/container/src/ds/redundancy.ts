@@ -86,12 +86,22 @@ export function contCheckMayBeHealthy(tx: RdbTx, map: PoolMap, container: Uuid, 
         'retry when dmg pool query shows "Rebuild done"',
     );
   }
-  if (failed.length === 0 || (contStatusUnpack(status).flags & ContStatusFlag.ACCEPT_LOSS) !== 0) return;
+  if (failed.length === 0 || acceptsLoss(status)) return;
   throw new DaosError(
     'RF',
     `container ${container} may have data on excluded rank ${ranksOf(failed)}; run dmg pool reintegrate and wait for the rebuild, or ` +
       'use --force to accept the loss of that data',
   );
+}
+
+/** The status to store when the owner sets `status`. A new map version forgives the failures so far, also those of a healthy container. */
+export function contStatusStated(tx: RdbTx, map: PoolMap, container: Uuid, status: bigint): PropertyEntry {
+  if (acceptsLoss(status) || contIsUnclean(tx, map, container)) return contStatusNow(map, true);
+  return { number: ContProp.STATUS, value: contNumber(tx, container, ContProp.STATUS) };
+}
+
+function acceptsLoss(status: bigint): boolean {
+  return (contStatusUnpack(status).flags & ContStatusFlag.ACCEPT_LOSS) !== 0;
 }
 
 function ranksOf(targets: readonly PoolTarget[]): string {

@@ -13,7 +13,7 @@ import type { ContService } from '../cont_service.js';
 import { PATH_CUUIDS, contUserPath, labelKey } from '../layout.js';
 import { contQuota } from '../quota/cont_quotas.js';
 import { hasLimits } from '../quota/reports.js';
-import { contCheckMayBeHealthy, contIsMarkedUnclean, contIsUnclean, contStatusNow } from '../redundancy.js';
+import { contCheckMayBeHealthy, contIsMarkedUnclean, contIsUnclean, contStatusNow, contStatusStated } from '../redundancy.js';
 import { generationRefusal, standingOf } from '../snapshot/generation.js';
 import { rewriteOf } from '../snapshot/rewrite.js';
 import { saveAttributes } from '../undo/attributes.js';
@@ -101,7 +101,9 @@ function setProps(service: ContService, tx: RdbTx, container: Uuid, props: reado
   }
   const label = props.find(({ number }) => number === ContProp.LABEL);
   if (label) relabel(service, tx, container, String(label.value));
-  const stated = props.map((prop) => (prop.number === ContProp.STATUS ? contStatusNow(service.pool.map, true) : prop));
+  const stated = props.map((prop) =>
+    prop.number === ContProp.STATUS ? contStatusStated(tx, service.pool.map, container, prop.value as bigint) : prop,
+  );
   contPropsStore(tx, container, stated);
   service.scheduler.propsStored(tx, container, props);
 }
