@@ -1,6 +1,6 @@
 import { PoolMap, isDaosError, objectIdClass, type UnitOid, type Uuid } from '@daos/common';
 import { dsContShard } from '@daos/container/ds';
-import { ReqType, type Xstream } from '@daos/engine';
+import { ReqType, type TargetXstream } from '@daos/engine';
 import { layoutGroup, poolPlacement, type Placement } from '@daos/placement';
 import { dsPoolChildLookup, type ContainerAudit } from '@daos/pool/ds';
 import { vosShardObjects } from '@daos/vos';
@@ -18,7 +18,7 @@ export interface AuditArgs {
 }
 
 /** The containers of which this failed target's reintegration restores every object that it holds; see `REBUILD_AUDIT`. */
-export async function auditTarget(xs: Xstream, { pool, containers, map, mapVersion }: AuditArgs): Promise<Uuid[]> {
+export async function auditTarget(xs: TargetXstream, { pool, containers, map, mapVersion }: AuditArgs): Promise<Uuid[]> {
   const held = new Set(dsPoolChildLookup(xs, pool).vos.containerList());
   // every target in service gets a shard of each container that is opened: storage without any has been replaced
   if (held.size === 0) return [];
@@ -43,7 +43,7 @@ export function isGroupLost(placement: Placement, unit: UnitOid, { since, faultL
   return places.filter((place) => place.shard < 0 || place.rebuilding || place.failSeq > since).length > allowedFailures;
 }
 
-async function hasLostObject(xs: Xstream, pool: Uuid, placement: Placement, container: ContainerAudit): Promise<boolean> {
+async function hasLostObject(xs: TargetXstream, pool: Uuid, placement: Placement, container: ContainerAudit): Promise<boolean> {
   try {
     return await hasObject(xs, pool, container.uuid, (unit) => isGroupLost(placement, unit, container));
   } catch (error) {
@@ -54,7 +54,7 @@ async function hasLostObject(xs: Xstream, pool: Uuid, placement: Placement, cont
 }
 
 /** Scans a container's shard on this target, beside other work. */
-export async function hasObject(xs: Xstream, pool: Uuid, container: Uuid, matches: (unit: UnitOid) => boolean): Promise<boolean> {
+export async function hasObject(xs: TargetXstream, pool: Uuid, container: Uuid, matches: (unit: UnitOid) => boolean): Promise<boolean> {
   const turns = xs.sched.request({ type: ReqType.MIGRATE, pool });
   try {
     let anchor: Uint8Array | undefined;

@@ -38,6 +38,13 @@ export class FailureHistory {
     });
   }
 
+  /** Whether a shard's group has lost more than it tolerates in the last outage of the target that served it. */
+  wasLostWith(own: PoolTarget, unit: UnitOid, rules: Rules): boolean {
+    const isOwn = (place: ShardPlace): boolean => !isReadable(place) && place.targetId === own.id && place.shard === unit.shard;
+    const groups = this.placements.filter(({ map }) => isMissingIn(map, own)).map((placement) => servedGroup(placement, unit, rules));
+    return groups.some((group) => isLost(group, unit) && group.some(isOwn));
+  }
+
   /** If a shard's group has lost more than it tolerates after a map version: which shards of it the `failed` targets of `map` may hold. */
   holdersOfLost(map: PoolMap, failed: readonly PoolTarget[], unit: UnitOid, rules: Rules, since: number): Holder[] {
     const known = this.placesOfLost(unit, rules, since).filter(({ targetId }) => failed.some(({ id }) => id === targetId));
@@ -51,9 +58,13 @@ export class FailureHistory {
 
   /** If a shard's group has lost more than it tolerates after a map version: its places that were missing then, or have failed since. */
   placesOfLost(unit: UnitOid, rules: Rules, since: number): ShardPlace[] {
-    const { groupSize, allowedFailures } = objectIdClass(unit.oid);
     const groups = this.placements.filter(({ map }) => map.version > since).map((placement) => servedGroup(placement, unit, rules));
-    const first = groups.findIndex((group) => groupSize - group.filter(isReadable).length > allowedFailures);
+    const first = groups.findIndex((group) => isLost(group, unit));
     return first < 0 ? [] : groups.slice(first).flatMap((group) => group.filter((place) => !isReadable(place)));
   }
+}
+
+function isLost(group: readonly ShardPlace[], { oid }: UnitOid): boolean {
+  const { groupSize, allowedFailures } = objectIdClass(oid);
+  return groupSize - group.filter(isReadable).length > allowedFailures;
 }
