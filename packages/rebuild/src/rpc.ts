@@ -226,6 +226,17 @@ export const REBUILD_READ_OUTLINE = defineRpc({
   reply: { parts: f.array(f.struct(readPart)) },
 });
 
+/** Succeeds on a target that adds a stand-in's shard of a lost group to its own, instead of replacing that. Since 0.8.0. */
+export const REBUILD_ADDS = defineRpc({
+  name: 'REBUILD_ADDS',
+  module: MODULE,
+  version: VERSION,
+  index: 61,
+  callers: 'servers',
+  request: {},
+  reply: {},
+});
+
 /** The called target still has all that was written to it as a stand-in after this epoch. */
 export const REBUILD_KEPT_SINCE = defineRpc({
   name: 'REBUILD_KEPT_SINCE',

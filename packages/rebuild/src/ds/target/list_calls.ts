@@ -1,8 +1,9 @@
 import { targetTag, type RpcDef } from '@daos/cart';
 import { DaosError, Retry, isDaosError, type PoolTarget } from '@daos/common';
+import { orEarlier } from '@daos/common/internal';
 import { assert } from '@daos/gurt';
 
-import { REBUILD_ANNOUNCE, REBUILD_LIST, type MissingShardMessage } from '../../rpc.js';
+import { REBUILD_ADDS, REBUILD_ANNOUNCE, REBUILD_LIST, type MissingShardMessage } from '../../rpc.js';
 import type { RunContext } from './run_context.js';
 import type { ListPage } from './source_lists.js';
 
@@ -20,6 +21,15 @@ export async function readList(context: RunContext, sourceId: number, from: numb
   const own = map.targetOf(context.self.rank, context.self.target);
   if (!own) return { shards: [], isEnd: true };
   return callTarget(context, sourceId, REBUILD_LIST, { pool, run, targetId: own.id, from: BigInt(from) });
+}
+
+/** See `REBUILD_ADDS`. False for an engine of 0.7.0. */
+export function addsToLostGroups(context: RunContext, destinationId: number): Promise<boolean> {
+  const asking = callTarget(context, destinationId, REBUILD_ADDS, {});
+  return orEarlier(
+    asking.then(() => true),
+    () => false,
+  );
 }
 
 /** Retries while the target is unreachable, or has not started the run. */

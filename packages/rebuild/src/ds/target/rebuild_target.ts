@@ -6,7 +6,7 @@ import { POOL_CHILDREN, checkServer, dsPoolChildLookup, dsPoolReplaceShard, type
 import { vosDtxActive, vosShardObjects, type VosContainer } from '@daos/vos';
 import { vosDtxDissolve } from '@daos/vos/internal';
 
-import { REBUILD_ANNOUNCE, REBUILD_KEPT_SINCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
+import { REBUILD_ADDS, REBUILD_ANNOUNCE, REBUILD_KEPT_SINCE, REBUILD_LIST, RebuildOp } from '../../rpc.js';
 import { serveRepair } from '../reconcile/repair.js';
 import { serveReconciliation } from '../reconcile/serve.js';
 import { compareRuns, runText, type RunId } from '../run_id.js';
@@ -244,6 +244,10 @@ export function startRebuildTarget(xs: Xstream): void {
     checkServer(REBUILD_ANNOUNCE.name, request);
     const { pool, run, sourceId } = request.input;
     target.runFor(pool, run).sources.add(sourceId);
+    return { output: {} };
+  });
+  xs.handle(REBUILD_ADDS, (request) => {
+    checkServer(REBUILD_ADDS.name, request);
     return { output: {} };
   });
   xs.handle(REBUILD_LIST, (request) => {

@@ -10,8 +10,8 @@ import type { VosShardObject } from '@daos/vos';
 import { RebuildOp, type MissingShardMessage } from '../../rpc.js';
 import { runText } from '../run_id.js';
 import { Findings } from './findings.js';
-import { announceList } from './list_calls.js';
-import { missingShards, standInShards, type MissingShard } from './placement_plan.js';
+import { addsToLostGroups, announceList } from './list_calls.js';
+import { isUnreplicated, missingShards, standInShards, type MissingShard } from './placement_plan.js';
 import { Pull } from './pull.js';
 import { reclaim } from './reclaim.js';
 import { RunContext, type RunCounts, type RunSettings } from './run_context.js';
@@ -34,6 +34,8 @@ export class TargetRun {
   private readonly context: RunContext;
   private readonly lists = new ShardLists((targetId) => announceList(this.context, targetId));
   readonly sources = new SourceLists();
+  /** By destination: `addsToLostGroups`. */
+  private readonly adding = new Map<number, boolean>();
   private readonly works: Promise<void>;
   private isScanned = false;
   private isDone = false;
@@ -109,13 +111,21 @@ export class TargetRun {
         // A stand-in is marked as being filled, but is the only copy of what clients wrote there.
         if (COSTLY_ASSERTS)
           assert(!shards.some(({ sources }) => sources.some(({ rebuilding }) => rebuilding)), 'a shard that is being filled is no source');
-        await this.offer(container, unit, [...shards, ...standInShards(placement, settled, unit, self, rules)]);
+        for (const held of standInShards(placement, settled, unit, self, rules))
+          if (isUnreplicated(unit) || (await this.adds(held.targetId))) shards.push(held);
+        await this.offer(container, unit, shards);
       });
       await findings.report();
     } else if (own && isReturning(own)) await this.offerStranded(own);
     context.checkRunning();
     this.isScanned = true;
     lists.end();
+  }
+
+  private async adds(destinationId: number): Promise<boolean> {
+    const adds = this.adding.get(destinationId) ?? (await addsToLostGroups(this.context, destinationId));
+    this.adding.set(destinationId, adds);
+    return adds;
   }
 
   /** Of a healthy container it has only what an interrupted reintegration has left, which is outdated. */
