@@ -1,6 +1,7 @@
 // Usage: only_copies.js SEEDS STEP...
 // Changes a pool of four ranks while some have failed that hold the only copies of objects. In the end all ranks return, and the container
 // must have exactly what was written, now and in a snapshot. A step is the name of a method of `Steps`, or that and a rank, as in `fail:1`.
+// A first word such as `previous:1` makes that rank run the previous release.
 import type { Container, KvObject, Pool, Tx, daosInit } from '@daos/client';
 import type { Epoch, ObjectId } from '@daos/common';
 import { PoolRebuildStatus_State } from '@daos/proto/mgmt/pool';
@@ -10,7 +11,7 @@ import { Administrator } from './administrator.js';
 import { PLAIN_SETTINGS } from './cases.js';
 import { Cluster } from './cluster.js';
 import { imageOf } from './devices/data_disks.js';
-import { buildProgram } from './program.js';
+import { buildProgram, previousProgram } from './program.js';
 import { BRIEF, type Client } from './workloads/workload.js';
 
 const SETTINGS = { ...PLAIN_SETTINGS, ranks: 4, hasSpare: true, targets: 2 };
@@ -27,7 +28,7 @@ const WRITERS = 8;
 const INTERRUPTED = 'interrupted';
 /** Erasure coding splits such a value. */
 const LARGE_BYTES = 6000;
-/** Its hash selects the two shards that share a rank; the step `unnoticed` fails otherwise. */
+/** Its hash selects the two shards that share a rank; the step `healthy` fails otherwise. */
 const PLANTED = 'key5';
 
 /** What the owner of the container does and checks. */
@@ -56,7 +57,7 @@ class Owner {
 
   /** Replaces the keys of all stores by others. */
   async write(): Promise<void> {
-    const container = await (this.forces ? this.pool.contOpen(LABEL, { mode: 'rw', force: true }) : this.open());
+    const container = await this.openToWrite();
     while (this.oids.length < STORES)
       this.oids.push((await container.kvCreate({ class: this.classes[this.oids.length % this.classes.length] ?? '' })).oid);
     const [old, keys] = [keysOf(this.generation), keysOf(++this.generation)];
@@ -66,6 +67,17 @@ class Owner {
         ...keys.map((key) => kv.put(key, key.padEnd(this.valueBytes))),
       ]),
     );
+  }
+
+  /** Writes one key of each store again. */
+  async touch(): Promise<void> {
+    const [key = ''] = keysOf(this.generation);
+    await Promise.all(this.stores(await this.openToWrite()).map((kv) => kv.put(key, key)));
+  }
+
+  /** Without `force`, so DER_RF unless it is healthy already. */
+  async setHealthy(): Promise<void> {
+    await (await this.pool.contOpen(LABEL, { mode: 'rw' })).clearStatus();
   }
 
   /** Makes a single erasure-coded store, of which the rank has two shards, with a single key. A small value is on two of the three. */
@@ -81,10 +93,6 @@ class Owner {
     }
     this.planted.push(PLANTED);
     await this.stores(container)[0]?.put(PLANTED, PLANTED);
-  }
-
-  async expectHealthy(): Promise<void> {
-    await this.pool.contOpen(LABEL);
   }
 
   async takeSnapshot(): Promise<void> {
@@ -123,6 +131,10 @@ class Owner {
 
   private stores(container: Container): KvObject[] {
     return this.oids.map((oid) => container.kvOpen(oid, { mode: 'rw' }));
+  }
+
+  private openToWrite(): Promise<Container> {
+    return this.forces ? this.pool.contOpen(LABEL, { mode: 'rw', force: true }) : this.open();
   }
 
   /** Gives up the data of the ranks that are out. */
@@ -176,6 +188,12 @@ class Steps {
     this.owner.forces = true;
   }
 
+  /** Before the first write: erasure coding only. Writes accept no loss. */
+  async encode(): Promise<void> {
+    this.owner.classes = ['EC_2P1G1'];
+    this.owner.forces = true;
+  }
+
   /** Before the first write: no shard of an erasure-coded object has a whole value. */
   async enlarge(): Promise<void> {
     this.owner.valueBytes = LARGE_BYTES;
@@ -198,9 +216,13 @@ class Steps {
     return this.thread.run(() => this.owner.plant(rank));
   }
 
-  /** The container is still healthy. */
-  unnoticed(): Promise<void> {
-    return this.thread.run(() => this.owner.expectHealthy());
+  touch(): Promise<void> {
+    return this.thread.run(() => this.owner.touch());
+  }
+
+  /** The container is healthy, and its owner says so too. */
+  healthy(): Promise<void> {
+    return this.thread.run(() => this.owner.setHealthy());
   }
 
   snapshot(): Promise<void> {
@@ -285,11 +307,17 @@ async function play(cluster: Cluster, words: readonly string[], refusals: string
 }
 
 const [seeds, ...words] = process.argv.slice(2);
-const program = await buildProgram();
+const previousRank = words[0]?.startsWith('previous:') ? Number(words.shift()?.split(':')[1]) : undefined;
+const [program, previous] = await Promise.all([buildProgram(), previousRank === undefined ? undefined : previousProgram()]);
 /** A refused command would leave nothing to test. */
 const refusals: string[] = [];
 const run = (simulation: Simulation<never>): Promise<void> => {
-  const cluster = new Cluster(simulation, program, SETTINGS, (line) => void (line.includes('dmg:') && refusals.push(line)));
+  const cluster = new Cluster(simulation, program, SETTINGS, (line) => void (line.includes('dmg:') && refusals.push(line)), previous);
+  for (const host of cluster.servers.filter(({ id }) => previous && id !== previousRank)) {
+    host.hold();
+    cluster.install(host);
+    host.release();
+  }
   return simulation.complete('the steps', RUN_MS_MAX, play(cluster, words, refusals));
 };
 await runSeeds({

@@ -5,6 +5,8 @@ import { promisify } from 'node:util';
 const PROGRAM = fileURLToPath(new URL('../../src/simulation/only_copies.js', import.meta.url));
 /** Rank 1 lacks the second write, which only its stand-ins and the other shards have. */
 const MISSED_A_WRITE = 'promise mirror enlarge write fail:1 write fail:2';
+/** The first use of the previous release builds it. */
+const PREVIOUS_TIMEOUT_MS = 600_000;
 
 async function play(steps: string): Promise<unknown> {
   return JSON.parse((await promisify(execFile)(process.execPath, [PROGRAM, '2', ...steps.split(' ')])).stdout);
@@ -28,7 +30,7 @@ describe('a container without redundancy', () => {
     ['together before the rebuild', 'mirror write snapshot write fail:1 fail:2 reintegrate:1 reintegrate:2'],
     ['one before the rebuild', 'mirror write snapshot write fail:1 fail:2 reintegrate:1 rebuild'],
     ['early, with two shards each', 'promise drain:3 rebuild drain:2 rebuild mirror write snapshot write fail:1 reintegrate:1'],
-    ['after a loss that nobody has noticed', 'promise drain:3 rebuild drain:2 rebuild mirror plant:1 fail:1 rebuild unnoticed'],
+    ['after a loss that nobody has noticed', 'promise drain:3 rebuild drain:2 rebuild mirror plant:1 fail:1 rebuild healthy'],
     ['one early with old data, and a repair follows', `${MISSED_A_WRITE} reintegrate:1 rebuild salvage`],
     ['both early, one with old data', `${MISSED_A_WRITE} reintegrate:1 reintegrate:2`],
     ['in the order of their failures', 'mirror write snapshot write fail:1 fail:2 rebuild reintegrate:1 rebuild'],
@@ -71,4 +73,20 @@ describe('a container without redundancy', () => {
     ],
     ['whose reintegration an extension has interrupted', 'fail:1 rebuild write reintegrate:1 write extend write postpone'],
   ])('gets no deleted key back from a rank %s', async (_, steps) => expect(await play(steps)).toEqual({ refusals: [] }));
+});
+
+describe('a container with redundancy', () => {
+  it('stays healthy when a rank returns, although its objects would have been lost in an outage before their creation', async () => {
+    const outage = 'promise drain:3 rebuild drain:2 rebuild fail:1 rebuild reintegrate:2 reintegrate:3 rebuild';
+    expect(await play(`${outage} encode write fail:2 rebuild reintegrate:2 rebuild healthy`)).toEqual({ refusals: [] });
+  });
+
+  it(
+    'keeps the last replicas on a rank of the previous release that returns early',
+    async () => {
+      const steps = 'previous:1 promise mirror replicate write fail:1 touch fail:2 reintegrate:1 rebuild salvage';
+      expect(await play(steps)).toEqual({ refusals: [] });
+    },
+    PREVIOUS_TIMEOUT_MS,
+  );
 });
