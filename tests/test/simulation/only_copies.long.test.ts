@@ -54,6 +54,7 @@ describe('a container without redundancy', () => {
     ],
     ['after an extension between the failures', 'mirror write fail:1 extend fail:2 rebuild'],
     ['after one of them was drained', 'extend rebuild mirror write fail:1 fail:2 rebuild reintegrate:1 rebuild drain:1 rebuild'],
+    ['after an extension, with transactions in doubt', 'promise mirror write fail:1 crash:2 extend rebuild start:2'],
     ['one from an older image', 'mirror write snapshot write image:1 fail:1 fail:2 rebuild restore:1'],
   ])('gets objects back that have lost too many shards, when their ranks return %s', async (_, steps) =>
     expect(await play(steps)).toEqual({ refusals: [] }),

@@ -211,10 +211,12 @@ export class DtxTable implements OpenTransactions {
    * entry with `DtxFlag.COPY`. `locked`: what it holds from now on. DER_INPROGRESS while another try is here, or that is not known yet.
    */
   adopt({ id, epoch, version, membership }: DtxIdentity, oid: UnitOid, locked: DtxPart | undefined): number {
+    // Nothing else reads the committed transactions of a container that no client has opened here.
+    const isIndexed = this.committed.index();
     let dtx = this.find(id);
     const committedAt = dtx?.isCommittable ? dtx.epoch : this.committed.epochOf(id);
     if (committedAt === epoch) return 0;
-    if (!dtx && committedAt === undefined && this.committed.isIndexed && !this.starting.has(dtxIdText(id))) {
+    if (!dtx && committedAt === undefined && isIndexed && !this.starting.has(dtxIdText(id))) {
       dtx = new ActiveDtx(id, this.numbers.take(), epoch, oid, 0n, version, membership, false);
       dtx.state = DtxState.PREPARED;
       dtx.flags = DtxFlag.COPY;

@@ -62,6 +62,16 @@ describe('a transaction in doubt', () => {
     expect(await read()).toBe('new');
   });
 
+  it('is copied to a shard that has not read its committed transactions since it was opened', async () => {
+    const other = { ...ID, hlc: 2n };
+    await prepare(copy, { oid: unitOid(2), epoch: 2n, id: other });
+    await copy.dtxCommit([other]);
+    await test.reopen();
+    [source, copy] = [test.pool.containerOpen(source.uuid), test.pool.containerOpen(copy.uuid)];
+    await migrate();
+    expect(copy.dtxCheck(ID)).toMatchObject({ state: 'prepared', isCopy: true });
+  });
+
   it('waits while the destination has another try', async () => {
     await prepare(copy, { oid: unitOid(2), epoch: 6n });
     await expect(migrate()).rejects.toThrow('another try');
