@@ -1,7 +1,8 @@
-import { ComponentType, ObjectType, objectClassByName, objectIdEncode, poolMapBuild, type PoolMap } from '@daos/common';
+import { jest } from '@jest/globals';
+import { ComponentType, ObjectType, objectClassByName, objectIdClass, objectIdEncode, poolMapBuild, type PoolMap } from '@daos/common';
 import { seededRandom } from '@daos/gurt';
 import { seedsOf } from '@daos/gurt/testing';
-import { poolPlacement } from '@daos/placement';
+import { Placement, poolPlacement } from '@daos/placement';
 
 import { isGroupLost } from '../../src/ds/target/audit.js';
 import { FailureHistory } from '../../src/ds/target/failure_history.js';
@@ -49,6 +50,31 @@ describe('an outage of two ranks', () => {
   it('counts no longer when both are back, or the container was set healthy since', () => {
     expect(lostAfter([...OUTAGE, back(1), back(2), finish])).toEqual([]);
     expect(lostAfter(OUTAGE, after(BUILT, OUTAGE).version)).toEqual([]);
+  });
+});
+
+describe('a failed target', () => {
+  const lostWith = (steps: Step[]) => {
+    const history = historyOf(BUILT, steps);
+    const own = after(BUILT, steps).targetsOfRank(1);
+    const units = UNITS.flatMap((unit) => [0, 1, 2].slice(0, objectIdClass(unit.oid).groupSize).map((shard) => ({ ...unit, shard })));
+    return units.filter((unit) => own.some((target) => history.wasLostWith(target, unit, RULES)));
+  };
+  afterEach(() => jest.restoreAllMocks());
+
+  it('has shards of lost groups after an outage of two ranks', () => {
+    expect(lostWith(OUTAGE).map(({ oid }) => oid)).toEqual(lostWith1And2(BUILT).map(({ oid }) => oid));
+  });
+
+  it('has them alone where erasure-coded shards had to share its rank', () => {
+    const lost = lostWith([...[2, 3, 4, 5, 6].flatMap((rank) => [drain(rank), finish]), fail(1), finish]);
+    expect(new Set(lost.map(({ oid }) => objectIdClass(oid).kind))).toEqual(new Set(['ec']));
+  });
+
+  it('has none after a tolerated failure, and places no object to find that out', () => {
+    const placeObject = jest.spyOn(Placement.prototype, 'placeObject');
+    expect(lostWith([fail(2), finish, fail(1), finish])).toEqual([]);
+    expect(placeObject).not.toHaveBeenCalled();
   });
 });
 

@@ -1,7 +1,8 @@
 import { objectIdClass, type PoolMap, type PoolTarget, type UnitOid } from '@daos/common';
+import { isInService } from '@daos/common/internal';
 import { poolPlacement, type Placement, type ShardPlace } from '@daos/placement';
 import { isOutAfterFailure } from '@daos/pool/ds';
-import { isMissingIn, type FailureMaps } from '@daos/pool/internal';
+import { isMissing, isMissingIn, type FailureMaps } from '@daos/pool/internal';
 
 import { isGroupLost } from './audit.js';
 import { isReadable, servedGroup, type PlaceRules } from './placement_plan.js';
@@ -13,6 +14,8 @@ export type Holder = Pick<ShardPlace, 'targetId' | 'shard'>;
 export class FailureHistory {
   private readonly placements: readonly Placement[];
   private readonly gap: number;
+  /** By map version, fault level and the shape of a group: `mayHaveCost`. */
+  private readonly verdicts = new Map<string, boolean>();
 
   constructor({ maps, gap }: FailureMaps = { maps: [], gap: 0 }) {
     this.gap = gap;
@@ -41,8 +44,8 @@ export class FailureHistory {
   /** Whether a shard's group has lost more than it tolerates in the last outage of the target that served it. */
   wasLostWith(own: PoolTarget, unit: UnitOid, rules: Rules): boolean {
     const isOwn = (place: ShardPlace): boolean => !isReadable(place) && place.targetId === own.id && place.shard === unit.shard;
-    const groups = this.placements.filter(({ map }) => isMissingIn(map, own)).map((placement) => servedGroup(placement, unit, rules));
-    return groups.some((group) => isLost(group, unit) && group.some(isOwn));
+    const outages = this.placements.filter(({ map }) => isMissingIn(map, own) && this.mayHaveCost(map, unit, rules));
+    return outages.map((placement) => servedGroup(placement, unit, rules)).some((group) => isLost(group, unit) && group.some(isOwn));
   }
 
   /** If a shard's group has lost more than it tolerates after a map version: which shards of it the `failed` targets of `map` may hold. */
@@ -61,6 +64,20 @@ export class FailureHistory {
     const groups = this.placements.filter(({ map }) => map.version > since).map((placement) => servedGroup(placement, unit, rules));
     const first = groups.findIndex((group) => isLost(group, unit));
     return first < 0 ? [] : groups.slice(first).flatMap((group) => group.filter((place) => !isReadable(place)));
+  }
+
+  /** Whether more fault domains are missing than a class tolerates, or its shards share them. Placing a wide object takes milliseconds. */
+  private mayHaveCost(map: PoolMap, { oid }: UnitOid, { faultLevel }: Rules): boolean {
+    const { groupSize, allowedFailures } = objectIdClass(oid);
+    const key = `${map.version} ${faultLevel} ${groupSize} ${allowedFailures}`;
+    let verdict = this.verdicts.get(key);
+    if (verdict === undefined) {
+      const domains = map.domainsOf(map.faultLevel(faultLevel)).map((domain) => map.targetsOf(domain));
+      const missing = domains.filter((targets) => targets.some(isMissing));
+      const used = domains.filter((targets) => targets.some((target) => isInService(target) || isMissing(target)));
+      this.verdicts.set(key, (verdict = missing.length > allowedFailures || used.length < groupSize));
+    }
+    return verdict;
   }
 }
 
