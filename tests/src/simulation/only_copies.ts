@@ -138,7 +138,7 @@ class Owner {
   }
 
   /** Gives up the data of the ranks that are out. */
-  private async open(): Promise<Container> {
+  async open(): Promise<Container> {
     await (await this.pool.contOpen(LABEL, { mode: 'rw', force: true })).clearStatus({ force: true });
     return this.pool.contOpen(LABEL, { mode: 'rw' });
   }
@@ -218,6 +218,11 @@ class Steps {
 
   touch(): Promise<void> {
     return this.thread.run(() => this.owner.touch());
+  }
+
+  /** The owner gives up the data of the ranks that are out. */
+  async accept(): Promise<void> {
+    await this.thread.run(() => this.owner.open());
   }
 
   /** The container is healthy, and its owner says so too. */

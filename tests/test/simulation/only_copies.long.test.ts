@@ -82,6 +82,11 @@ describe('a container with redundancy', () => {
     expect(await play(`${outage} encode write fail:2 rebuild reintegrate:2 rebuild healthy`)).toEqual({ refusals: [] });
   });
 
+  it('stays healthy, and gets no data back, from a rank whose loss was accepted before the rebuild', async () => {
+    const steps = 'promise mirror replicate write fail:1 fail:2 accept rebuild write aggregate reintegrate:1 rebuild healthy';
+    expect(await play(steps)).toEqual({ refusals: [] });
+  });
+
   it(
     'keeps the last replicas on a rank of the previous release that returns early',
     async () => {

@@ -58,7 +58,7 @@ describe('a failed target', () => {
     const history = historyOf(BUILT, steps);
     const own = after(BUILT, steps).targetsOfRank(1);
     const units = UNITS.flatMap((unit) => [0, 1, 2].slice(0, objectIdClass(unit.oid).groupSize).map((shard) => ({ ...unit, shard })));
-    return units.filter((unit) => own.some((target) => history.wasLostWith(target, unit, RULES)));
+    return units.filter((unit) => own.some((target) => history.wasLostWith(target, unit, RULES, BUILT.version)));
   };
   afterEach(() => jest.restoreAllMocks());
 

@@ -41,10 +41,10 @@ export class FailureHistory {
     });
   }
 
-  /** Whether a shard's group has lost more than it tolerates in the last outage of the target that served it. */
-  wasLostWith(own: PoolTarget, unit: UnitOid, rules: Rules): boolean {
+  /** Whether a shard's group has lost more than it tolerates after a map version, in the last outage of the target that served it. */
+  wasLostWith(own: PoolTarget, unit: UnitOid, rules: Rules, since: number): boolean {
     const isOwn = (place: ShardPlace): boolean => !isReadable(place) && place.targetId === own.id && place.shard === unit.shard;
-    const outages = this.placements.filter(({ map }) => isMissingIn(map, own) && this.mayHaveCost(map, unit, rules));
+    const outages = this.placements.filter(({ map }) => map.version > since && isMissingIn(map, own) && this.mayHaveCost(map, unit, rules));
     return outages.map((placement) => servedGroup(placement, unit, rules)).some((group) => isLost(group, unit) && group.some(isOwn));
   }
 

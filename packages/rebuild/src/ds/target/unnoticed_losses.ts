@@ -25,7 +25,7 @@ export async function reportUnnoticedLosses(xs: TargetXstream, pool: Uuid, own: 
       // Its loss was accepted.
       if (!isOutAfterFailure(own, since)) continue;
       const faultLevel = (await dsContPlacement(xs, pool, container)).redundancyLevel;
-      if (!(await hasObject(xs, pool, container, (unit) => isLostWith(history, own, unit, faultLevel)))) continue;
+      if (!(await hasObject(xs, pool, container, (unit) => isLostWith(history, own, unit, faultLevel, since)))) continue;
       await dsContReportLoss(xs, pool, container);
       reported.push(container);
     } catch (error) {
@@ -36,10 +36,10 @@ export async function reportUnnoticedLosses(xs: TargetXstream, pool: Uuid, own: 
   return reported;
 }
 
-function isLostWith(history: FailureHistory, own: PoolTarget, unit: UnitOid, faultLevel: number): boolean {
+function isLostWith(history: FailureHistory, own: PoolTarget, unit: UnitOid, faultLevel: number, since: number): boolean {
   if (isUnreplicated(unit)) return false;
   try {
-    return history.wasLostWith(own, unit, { faultLevel });
+    return history.wasLostWith(own, unit, { faultLevel }, since);
   } catch (error) {
     // The object cannot be placed.
     if (isDaosError(error, 'INVAL')) return false;
