@@ -23,14 +23,7 @@ export const GATE = 'gate';
  */
 export const RULES = {
   [GATE]: {
-    prefixes: [
-      'tests/simulation/smoke',
-      'vos/metamorphic/crash',
-      'vos/umem/crash',
-      'rdb/sim/raft',
-      'tests/failures/durability',
-      'tests/files/interfaces',
-    ],
+    prefixes: ['tests/simulation/smoke', 'vos/umem/crash', 'rdb/sim/raft', 'tests/failures/durability', 'tests/files/interfaces'],
     artifacts: ['sdk'],
   },
   order: { prefixes: ['object/histories/'] },

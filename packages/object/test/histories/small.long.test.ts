@@ -8,7 +8,7 @@ const OPERATIONS = [Op.put, Op.across, Op.stripe, Op.tail, Op.punchSingle, Op.pu
 
 // The suite `order` runs all operations, longer sequences and more schedules.
 describe.each(byTier({ quick: ['EC_2P1G1'], long: CLASSES }))('small histories of %s', (className) => {
-  itLong('read like the model after every sequence of two operations', async () => {
+  it('read like the model after every sequence of two operations', async () => {
     const explorer = new Explorer(className);
     await explore(explorer, { operations: OPERATIONS, length: 2, schedules: [AT_EVERY_POINT], losesOne: true });
     expect(explorer.counts.copiedValues).toBeGreaterThan(0);
